@@ -3,6 +3,7 @@
 use regraft_model::diagnosis::Cause;
 use regraft_model::incident::Incident;
 use regraft_model::plan::{Action, Guard};
+use regraft_model::workload::Pods;
 use regraft_model::{Remedy, SignalClass};
 
 /// After a repair that stays.
@@ -55,8 +56,25 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
         return "someone must undo that change where it was made.".to_owned();
     }
     if incident.ended_for(regraft_remedy::HOOK_FAILED) {
-        return "someone must read the hook's logs, and then mend it or revert the release."
-            .to_owned();
+        let mut hooks = incident
+            .targets
+            .values()
+            .flatten()
+            .map(|finding| &finding.symptom.workload);
+        let command = hooks
+            .find(|hook| hook.workload_kind().pods == Pods::RunToCompletion)
+            .map(|job| {
+                format!(
+                    " (`kubectl -n {} logs {}/{}`)",
+                    job.namespace,
+                    job.kind.to_lowercase(),
+                    job.name
+                )
+            });
+        return format!(
+            "someone must read the hook's logs{}, and then mend it or revert the release.",
+            command.unwrap_or_default()
+        );
     }
     if incident.ended_for(regraft_remedy::BOT_REPEATS) {
         if let Some(advice) = for_bot(incident) {

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 
 /// Most workloads whose impact is shown; the story has all of them.
 const MAX_IMPACTS: usize = 10;
+const NORMAL: &str = "The error rate is normal.";
 /// Most calls in a graph: more cannot be read at a glance.
 const MAX_CALLS: usize = 24;
 /// A linked plot shows this much of the time around an incident.
@@ -175,7 +176,12 @@ impl ImpactRow {
             1 => format!(" 1 pod still serves ({wanted} wanted)."),
             _ => format!(" {} still serve ({wanted} wanted).", counted(ready, "pod")),
         });
-        format!("{}{}", self.requests, pods.unwrap_or_default())
+        // Without a pod, no request is counted.
+        let is_uncounted = self.requests == NORMAL && self.pods.is_some_and(|pods| pods.ready == 0);
+        let requests = if is_uncounted { "" } else { &self.requests };
+        format!("{requests}{}", pods.unwrap_or_default())
+            .trim_start()
+            .to_owned()
     }
 }
 
@@ -224,7 +230,7 @@ fn impact(view: &View, incident: &Incident, is_live: bool) -> Vec<ImpactRow> {
                 ),
                 _ if !is_live => return None,
                 (.., Some(service)) if service.watched.contains(&ImpactKind::Errors) => {
-                    "The error rate is normal.".to_owned()
+                    NORMAL.to_owned()
                 }
                 _ => "regraft has no metrics of its requests.".to_owned(),
             };

@@ -158,7 +158,7 @@ pub(crate) fn write(text: &mut String, revert: &Revert<'_>) {
     for ((run, task), clusters) in revert.hook_runs.iter().take(MAX_NAMED) {
         let verb = match run {
             HookRun::Ran => "ran",
-            HookRun::Failed => "ran and failed",
+            HookRun::Failed => "failed",
             HookRun::MayHaveRun => "may have run",
         };
         let clusters = match clusters.len() {

@@ -159,7 +159,9 @@ pub(super) fn why(
         .find(|(_, blame)| blame.impact.size.0 > 0);
     let impact = measured
         .map(|(_, blame)| format!("{}: {}. ", blame.origin.name, blame.impact.evidence))
+        .or_else(|| lost_pods(incident))
         .unwrap_or_default();
+    let is_hook = incident.ended_for(regraft_remedy::HOOK_FAILED);
     let fault = seen.first().map(|first| {
         let alike = || seen.iter().filter(|it| it.class == first.class);
         let workloads: BTreeSet<_> = alike().map(|it| it.workload.name.clone()).collect();
@@ -185,6 +187,12 @@ pub(super) fn why(
                     first.workload.name, first.cluster
                 )
             }
+            // It may still be running.
+            _ if is_hook => format!(
+                "A hook of {} holds the release up in {}.",
+                incident.application,
+                listed(clusters.into_iter())
+            ),
             // The workload may only be the queue's exporter.
             (Class::Failure(FailureClass::StalledWork), _) => format!(
                 "{} showed stalled work in {}.",
@@ -208,6 +216,7 @@ pub(super) fn why(
     };
     // The suspects say more than the word `change`.
     let cause = causes.filter(|it| it.cause != Cause::Change && blame.is_none());
+    let cause = cause.filter(|causes| !is_hook || causes.cause != Cause::Unknown);
     let cause = cause.map(|it| it.summary.clone());
     let hooks = plan.and_then(regraft_remedy::hooks_not_undone);
     let notes = plan.and_then(regraft_remedy::notes);
@@ -228,6 +237,14 @@ pub(super) fn why(
         .into_iter()
         .flatten();
     sentences.collect::<Vec<_>>().join(" ")
+}
+
+/// The impact of failing pods without a measure of their requests.
+fn lost_pods(incident: &Incident) -> Option<String> {
+    let findings = incident.targets.values().flatten();
+    let down = findings.filter(|finding| finding.availability.is_down);
+    let names = BTreeSet::from_iter(down.map(|finding| finding.symptom.workload.name.clone()));
+    (!names.is_empty()).then(|| format!("No pod of {} served. ", listed(names.into_iter())))
 }
 
 fn commit(commit: &CommitDocument) -> String {

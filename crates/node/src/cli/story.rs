@@ -114,13 +114,15 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
                 .iter()
                 .any(|start| line.starts_with(start))
         };
-        let mut lines = Vec::from_iter(
-            repair
-                .diff
-                .lines()
-                .filter(|line| !is_header(line))
-                .chain(repair.rendered.iter().map(String::as_str)),
-        );
+        let mut values = repair.rendered.iter().filter_map(|line| {
+            let line = line.trim_start();
+            line.strip_prefix("- ").or(line.strip_prefix("+ "))
+        });
+        let repeats_diff =
+            values.clone().count() == 2 && values.all(|value| repair.diff.contains(value));
+        let rendered = repair.rendered.iter().filter(|_| !repeats_diff);
+        let diff = repair.diff.lines().filter(|line| !is_header(line));
+        let mut lines = Vec::from_iter(diff.chain(rendered.map(String::as_str)));
         // Nobody should approve a diff of which they saw only a part.
         let shown = if repair.commit.is_some() {
             MAX_LINES

@@ -152,6 +152,14 @@ fn a_hook_that_never_ends_is_paged(team: &Team<'_>) {
     Release::push(&team.repository, VALUES, "slow-2");
     team.expect_page("migrate has not ended");
     assert!(!team.patches().contains("Terminating"));
+    if !team.is_by_hand() {
+        let incident = team.next_incident(&Value::Null);
+        let text = team.regraft(&["describe", "incident", incident["id"].as_str().unwrap()]);
+        assert!(
+            text.contains("holds the release up") && text.contains("job/migrate"),
+            "{text}"
+        );
+    }
 }
 
 /// The play is the operator.

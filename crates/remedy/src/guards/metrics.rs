@@ -120,9 +120,9 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
                     "a rollout, a dependency or a window holds a commit back from {cluster}, and a repair would bring it there"
                 )
             }
-            Some(cluster) => format!(
-                "the newest release in {cluster} is not verified yet, and may be what costs so much"
-            ),
+            Some(cluster) => {
+                format!("the newest release in {cluster} is not verified yet, and may be the cause")
+            }
         },
         [] => "its metrics do not show it any more".to_owned(),
         names => format!(

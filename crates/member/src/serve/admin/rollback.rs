@@ -166,17 +166,24 @@ fn refuse_repeat(
             Some(commit) if undone.is_some_and(|undone| undone.revision == *commit) => true,
             Some(_) => incident.is_open() && is_relative,
             // Only a person who can approve for every team may replace a proposal.
-            None if incident.phase == Phase::Proposed && !incident.is_approved() => {
-                !rights.beyond(view, incident.changed_applications()).is_empty()
-            }
+            None if incident.phase == Phase::Proposed && !incident.is_approved() => !rights
+                .beyond(view, incident.changed_applications())
+                .is_empty(),
             None => incident.is_open(),
         };
-        let state = incident.committed.as_ref().map_or("under way", |_| "committed");
-        (is_same && stands).then(|| Refusal::not_possible(
-            "AlreadyRequested",
-            format!("the rollback to {} is already {state}", earlier.to.short()),
-            format!("see `regraft describe incident {id}`; to go further, choose an earlier release (--to)"),
-        ))
+        let state = incident
+            .committed
+            .as_ref()
+            .map_or("under way", |_| "committed");
+        (is_same && stands).then(|| {
+            Refusal::not_possible(
+                "AlreadyRequested",
+                format!("the rollback to {} is already {state}", earlier.to.short()),
+                format!(
+                    "see `regraft describe incident {id}`; to go further, choose an earlier release"
+                ),
+            )
+        })
     });
     refusal.map_or(Ok(()), Err)
 }
