@@ -164,6 +164,21 @@ fn a_packaged_chart_follows_the_repository_of_its_values() {
 }
 
 #[test]
+fn the_version_from_a_range_stays_known_while_the_next_sync_begins() {
+    let source =
+        json!({"repoURL": "https://charts.example.com", "chart": "web", "targetRevision": "1.x"});
+    let history = ["1.0.0", "1.1.0"].map(|version| json!({"revision": version, "source": source}));
+    let status = json!({"operationState": {"phase": "Running"}, "history": history});
+    let (_, unit) = hub(&[object(
+        &kinds::APPLICATION,
+        "web",
+        json!({"source": source}),
+        status,
+    )]);
+    assert_eq!(unit.chosen_version(), Some("1.1.0"));
+}
+
+#[test]
 fn a_sync_is_terminated_only_with_a_revision_and_without_a_running_hook() {
     let may_end = |result: Value| {
         let status = json!({"operationState": {"phase": "Running", "syncResult": result}});

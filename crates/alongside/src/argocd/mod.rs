@@ -174,7 +174,13 @@ fn status(object: &Object, index: usize) -> (Status, Vec<(String, String)>) {
         terminable: (operation["phase"] == "Running" && !revision.is_empty())
             .then(|| text(&operation["startedAt"]).to_owned()),
     };
-    (status, resolved_versions(applied, used, index))
+    // A sync that has only just begun names no revision. Until it does, those of the last one run.
+    let last = object.list("/status/history").last();
+    let versions = match last.filter(|_| revision.is_empty()) {
+        Some(last) => resolved_versions(last, sources(last), index),
+        None => resolved_versions(applied, used, index),
+    };
+    (status, versions)
 }
 
 fn revision_of(holder: &Value, index: usize) -> &str {
