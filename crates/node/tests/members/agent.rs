@@ -118,15 +118,15 @@ fn balance(ports: &[Port]) -> u16 {
 /// The kubeconfig of a service account that may read everything, and write a few kinds.
 fn account(plane: &ControlPlane, folder: &Path) -> PathBuf {
     let kubectl = |line: &str| plane.kubectl(line.split(' ')).unwrap();
-    kubectl("create serviceaccount agent --namespace=kube-system");
+    kubectl("create serviceaccount agent --namespace=default");
     kubectl("create clusterrole reads --verb=get,list,watch --resource=*.*");
     kubectl("create clusterrole writes --verb=* --resource=deployments,configmaps,namespaces");
     for role in ["reads", "writes"] {
         kubectl(&format!(
-            "create clusterrolebinding {role} --clusterrole={role} --serviceaccount=kube-system:agent"
+            "create clusterrolebinding {role} --clusterrole={role} --serviceaccount=default:agent"
         ));
     }
-    let token = kubectl("create token agent --namespace=kube-system");
+    let token = kubectl("create token agent --namespace=default");
     let mut kubeconfig: Value =
         serde_json::from_slice(&std::fs::read(plane.kubeconfig()).unwrap()).unwrap();
     kubeconfig["users"][0]["user"] = json!({"token": token.trim()});

@@ -68,7 +68,7 @@ impl World {
             .api()
             .create(&applications, &theirs)
             .unwrap();
-        self.kubectl("west", "create clusterrolebinding mirror --clusterrole=regraft-mirror-write --serviceaccount=kube-system:agent");
+        self.kubectl("west", "create clusterrolebinding mirror --clusterrole=regraft-mirror-write --serviceaccount=default:agent");
         self.wait_for_names("east", "applications", &["pay", "shop"]);
         self.wait_for_names("west", "applications", &["shop", "theirs"]);
         self.wait_logged(&["the mirror works again", "east"]);

@@ -206,7 +206,7 @@ pub(crate) fn items(list: &Value) -> &[Value] {
 /// The kubeconfig of an account that may reconcile Deployments, and nothing of the mirror.
 fn account(plane: &ControlPlane, folder: &Path) -> PathBuf {
     let create = |path: &str, object: Value| plane.api().create(path, &object).unwrap();
-    let accounts = "/api/v1/namespaces/kube-system/serviceaccounts";
+    let accounts = "/api/v1/namespaces/default/serviceaccounts";
     let rbac = "/apis/rbac.authorization.k8s.io/v1";
     let metadata = json!({"name": "agent"});
     create(accounts, json!({"metadata": metadata}));
@@ -229,7 +229,7 @@ fn account(plane: &ControlPlane, folder: &Path) -> PathBuf {
     let binding = json!({
         "metadata": metadata,
         "roleRef": {"kind": "ClusterRole", "name": "agent"},
-        "subjects": [{"kind": "ServiceAccount", "namespace": "kube-system", "name": "agent"}],
+        "subjects": [{"kind": "ServiceAccount", "namespace": "default", "name": "agent"}],
     });
     create(&format!("{rbac}/clusterrolebindings"), binding);
     let token = create(&format!("{accounts}/agent/token"), json!({"spec": {}}));
