@@ -18,6 +18,8 @@ const LEAD: Seconds = Seconds(1200);
 const TAIL: Seconds = Seconds(480);
 /// Its first reading is the baseline.
 const BASELINE: Seconds = Seconds(600);
+/// Failures that begin together in this many other namespaces probably have one cause.
+const MANY_NAMESPACES: usize = 10;
 /// Below this confidence, the pods and logs that a backtest lacks would have decided.
 const LIKELY: Ratio = Ratio::percent(80);
 
@@ -137,6 +139,20 @@ impl<'a> Episode<'a> {
             suspect
                 .doubt
                 .get_or_insert_with(|| "most failures began only after its rollout".to_owned());
+        }
+        // A member learns of failures far from a release by their rates, which a backtest does not read.
+        let mut others = screen.failing_with(origin.impact.since);
+        others.retain(|other| {
+            outage
+                .failing()
+                .all(|failing| failing.workload.namespace != **other)
+        });
+        if others.len() >= MANY_NAMESPACES {
+            suspect.is_contested = true;
+            suspect.doubt = Some(format!(
+                "requests began to fail in {} other namespaces too",
+                others.len()
+            ));
         }
         let (action, reason) = action(suspect, &timeline.application.policy);
         let impact = format!(

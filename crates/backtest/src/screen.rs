@@ -39,6 +39,8 @@ struct Track {
 
 struct Disturbance {
     usual: Sums,
+    /// Whether more requests failed. Otherwise they were only fewer, turned away or waiting.
+    has_failures: bool,
     /// The end of the first step that is worse, and that of the first one that is well again.
     at: Timestamp,
     ended_at: Option<Timestamp>,
@@ -106,6 +108,17 @@ impl Screen {
         all
     }
 
+    /// The namespaces in which requests began to fail at about this time.
+    pub(crate) fn failing_with(&self, since: Timestamp) -> BTreeSet<&String> {
+        let steps = since..=since.plus(STEP).plus(STEP);
+        let fails = |known: &Disturbance| known.has_failures && steps.contains(&known.at);
+        let failing = self
+            .tracks
+            .iter()
+            .filter(|(_, track)| track.disturbances.iter().any(fails));
+        failing.map(|((namespace, _), _)| namespace).collect()
+    }
+
     /// By when a failure had ended. A proxy may have another name for the workload; then its whole namespace counts.
     pub(crate) fn end_of(&self, workload: &ObjectKey, since: Timestamp) -> Option<Timestamp> {
         let tracks = self
@@ -162,6 +175,7 @@ impl Track {
             .filter(|_| !is_known)
         {
             self.disturbances.push(Disturbance {
+                has_failures: sums.unwrap_or_default().fails_more_than(&usual),
                 usual,
                 at,
                 ended_at: None,
@@ -181,26 +195,66 @@ impl Sums {
         } += value;
     }
 
-    fn is_worse_than(&self, usual: &Self, covered: f64) -> bool {
-        let exceeds = |more: f64, less: f64, least: f64| {
-            more - less
-                >= (DEVIATIONS * (more + less).sqrt())
-                    .max(least)
-                    .max(MIN_ANSWERS)
-        };
-        let growth = (self.succeeded + 1.0) / (usual.succeeded + 1.0);
+    fn growth(&self, usual: &Self) -> f64 {
+        (self.succeeded + 1.0) / (usual.succeeded + 1.0)
+    }
+
+    fn fails_more_than(&self, usual: &Self) -> bool {
         exceeds(
             self.failed,
-            usual.failed * growth,
+            usual.failed * self.growth(usual),
             MIN_FAILED * self.succeeded,
-        ) || exceeds(
-            self.turned_away,
-            usual.turned_away * growth,
-            MIN_TURNED_AWAY * self.succeeded,
-        ) || exceeds(
-            usual.succeeded * covered,
-            self.succeeded,
-            MIN_LOST * usual.succeeded,
-        ) || self.waiting >= 2.0 * usual.waiting + MIN_ANSWERS
+        )
+    }
+
+    fn is_worse_than(&self, usual: &Self, covered: f64) -> bool {
+        self.fails_more_than(usual)
+            || exceeds(
+                self.turned_away,
+                usual.turned_away * self.growth(usual),
+                MIN_TURNED_AWAY * self.succeeded,
+            )
+            || exceeds(
+                usual.succeeded * covered,
+                self.succeeded,
+                MIN_LOST * usual.succeeded,
+            )
+            || self.waiting >= 2.0 * usual.waiting + MIN_ANSWERS
+    }
+}
+
+fn exceeds(more: f64, less: f64, least: f64) -> bool {
+    more - less
+        >= (DEVIATIONS * (more + less).sqrt())
+            .max(least)
+            .max(MIN_ANSWERS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_new_failures_at_that_time_count_as_failing_with_a_release() {
+        let (mut screen, step) = (Screen::default(), |index| {
+            Timestamp(index * STEP.as_millis())
+        });
+        for (namespace, at, failed) in [("fails", 2, 400.0), ("quiet", 2, 0.0), ("later", 9, 400.0)]
+        {
+            let track = screen
+                .tracks
+                .entry((namespace.to_owned(), "web".to_owned()))
+                .or_default();
+            let sums = |succeeded, failed| {
+                Some(Sums {
+                    succeeded,
+                    failed,
+                    ..Sums::default()
+                })
+            };
+            track.take(step(at - 1), sums(1000.0, 0.0), 1.0);
+            track.take(step(at), sums(600.0, failed), 1.0);
+        }
+        assert_eq!(Vec::from_iter(screen.failing_with(step(1))), ["fails"]);
     }
 }
