@@ -78,9 +78,9 @@ impl GateQuery {
     pub fn answer(&self, awaited: &Awaited, releases: &Releases) -> GateDocument {
         let judge = |(cluster, own): (&ClusterName, &Vec<Release>)| {
             let release = match awaited {
-                Awaited::Commit(commit, _) => own
-                    .iter()
-                    .find(|release| releases.commit_of(release) == commit),
+                Awaited::Commit(commit, _) => own.iter().find(|release| {
+                    releases.commit_of(release) == commit || release.revision == *commit
+                }),
                 Awaited::Version => self.release_of_version(own),
                 Awaited::Unknown(_) => None,
             };
