@@ -7,6 +7,7 @@ use regraft_api::{
     HASH_CHARS_SHOWN, IncidentDocument, Repair, Situation, Story, after_colon, age, answered,
     delivered, standing,
 };
+use regraft_model::Cause;
 use regraft_model::finding::{Change, Finding};
 use regraft_model::incident::{Grade, Incident};
 use regraft_model::plan::{Action, Answer, GuardResult, Plan, Rejected};
@@ -95,7 +96,9 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
             after_colon(&quoted(&evidence.text))
         ));
     }
-    if let Some(causes) = &story.diagnosis {
+    if let Some(causes) = &story.diagnosis
+        && causes.cause != Cause::Unknown
+    {
         out.line(&format!("  {}", causes.summary));
     }
     attempts(out, story);
