@@ -446,9 +446,11 @@ fn a_harmless_commit_beside_a_new_chart_is_no_suspect(team: &Team<'_>) {
     ));
     team.expect_verified();
     publish(team, &team.world.charts, &["1.1.0"]);
-    team.push_as("alice", "Use another store", &[file], ("disk", "tape"));
+    let harmless = team.push_as("alice", "Use another store", &[file], ("disk", "tape"));
+    team.repository.person.pull().unwrap();
     refresh_charts(team);
     team.expect_page("version 1.1.0");
+    assert_eq!(team.repository.bare.head().unwrap(), harmless);
     let requests = team.world.charts.requests_of_regraft();
     let downloads = requests
         .iter()
