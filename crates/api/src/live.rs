@@ -454,9 +454,6 @@ pub fn hide_settings(value: &mut Value) {
 /// Redacts each text as the value of its field. A variable has its name beside it, and a flag's value follows the flag.
 fn redact_values(name: &str, value: &mut Value) {
     match value {
-        Value::String(text) if text.contains('\n') => {
-            *text = redact_value(name, &redact_settings(text))
-        }
         Value::String(text) => *text = redact_value(name, text),
         Value::Array(items) => {
             let mut flag = String::new();
@@ -481,26 +478,6 @@ fn redact_values(name: &str, value: &mut Value) {
         }
         _ => {}
     }
-}
-
-/// In a file of settings, a secret reaches to the end of its line, and over the deeper lines of a YAML block.
-fn redact_settings(file: &str) -> String {
-    let (mut shown, mut secret_depth) = (String::new(), None);
-    for line in file.split_inclusive('\n') {
-        let depth = line.len() - line.trim_start_matches([' ', '\t', '-']).len();
-        if secret_depth.is_some_and(|above| depth > above || line.trim().is_empty()) {
-            continue;
-        }
-        let secret = line.find([':', '=']).and_then(|at| {
-            let (key, value) = (line[depth..at].trim_end(), line[at + 1..].trim());
-            let is_key = !key.contains(char::is_whitespace);
-            let hidden = redact_value(key, value);
-            (is_key && hidden != redact(value)).then(|| format!("{} {hidden}\n", &line[..=at]))
-        });
-        secret_depth = secret.is_some().then_some(depth);
-        shown.push_str(secret.as_deref().unwrap_or(line));
-    }
-    shown
 }
 
 /// Drops the sequences that colour a terminal. Other control characters stay, and views spell them out.

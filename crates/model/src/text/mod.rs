@@ -73,9 +73,36 @@ pub fn redact(text: &str) -> String {
 pub fn redact_value(name: &str, value: &str) -> String {
     if is_sensitive(name) && !value.is_empty() {
         REDACTED.to_owned()
+    } else if value.contains('\n') {
+        redact(&redact_settings(value))
     } else {
         redact(value)
     }
+}
+
+/// In a file of settings, a secret reaches to the end of its line, and over the deeper lines of a YAML block.
+fn redact_settings(file: &str) -> String {
+    let (mut shown, mut secret_depth) = (String::new(), None);
+    for line in file.split_inclusive('\n') {
+        let depth = line.len() - line.trim_start_matches([' ', '\t', '-']).len();
+        if secret_depth.is_some_and(|above| depth > above || line.trim().is_empty()) {
+            continue;
+        }
+        let separator = line.find([':', '=']).filter(|&at| {
+            let key = line[depth..at].trim_end();
+            let key = key.strip_prefix("export ").unwrap_or(key);
+            let value = line[at + 1..].trim();
+            // `redact` hides a private key up to its last line, which is no deeper than the first.
+            let is_own_value = !value.is_empty() && !value.contains("-----BEGIN ");
+            is_own_value && !key.contains(char::is_whitespace) && is_sensitive(key)
+        });
+        secret_depth = separator.map(|_| depth);
+        match separator {
+            Some(at) => shown.extend([&line[..=at], " ", REDACTED, "\n"]),
+            None => shown.push_str(line),
+        }
+    }
+    shown
 }
 
 /// The text on one line: every run of white space and control characters is one space.

@@ -1,4 +1,4 @@
-use super::{one_line, redact, truncate};
+use super::{one_line, redact, redact_value, truncate};
 use proptest::prelude::*;
 
 #[track_caller]
@@ -150,5 +150,21 @@ fn the_start_of_a_password_is_hidden_where_a_parser_quotes_it_as_the_port() {
         let text = redact(line);
         assert!(text.contains("@store") && !text.contains("sword"), "{text}");
         assert_eq!(redact(&text), text);
+    }
+}
+
+#[test]
+fn a_secret_in_a_file_of_settings_is_hidden_whole() {
+    let mark = |word: &str| format!("-----{word} PRIVATE KEY-----");
+    for secret in [
+        "export DB_PASSWORD=one hunter2".to_owned(),
+        "token: ghp_0123456789abcdefghij\n  hunter2".to_owned(),
+        format!("secret={}\nhunter2\n{}", mark("BEGIN"), mark("END")),
+    ] {
+        let shown = redact_value("app.conf", &format!("{secret}\nport: 5432\n"));
+        assert!(
+            !shown.contains("hunter2") && shown.ends_with("port: 5432\n"),
+            "{shown}"
+        );
     }
 }
