@@ -14,6 +14,7 @@ use crate::partial::{
 };
 use crate::splice::{Sides, edit_of};
 use regraft_model::plan::{Touch, Touched};
+use regraft_model::sources::is_commit_id;
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{Commit, Edit, Object, ObjectKey, SourceTree, TargetKey};
 use regraft_render::Rendered;
@@ -351,21 +352,18 @@ pub(crate) fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Re
             .filter_map(|inputs| inputs.get(&key))
             .peekable();
         if known.peek().is_some() && !known.any(|known| Some(known) == digest.as_ref()) {
-            let (location, recipe) = (&case.application.location, case.application.recipe());
-            let (reason, hint) = match recipe
-                .and_then(|recipe| recipe.lineage.first()?.versions.first())
-            {
-                Some((_, version)) => (
-                    crate::CHANGED_OUTSIDE_GIT,
-                    format!(
-                        "a range or a branch in {location} now leads to version {version}; pin the one that worked, and check the commits since {}",
-                        case.history.from.short()
-                    ),
+            let (location, moved) = (&case.application.location, resolved_version(case));
+            let hint = match moved {
+                Some(version) => format!(
+                    "a range or a branch in {location} now leads to version {version}; pin the one that worked, and check the commits since {}",
+                    case.history.from.short()
                 ),
-                None => (
-                    "BuiltOtherwise",
-                    format!("look at `path` and `namespace` in {location}"),
-                ),
+                None => format!("look at `path` and `namespace` in {location}"),
+            };
+            let reason = if moved.is_some_and(|version| !is_commit_id(version)) {
+                crate::CHANGED_OUTSIDE_GIT
+            } else {
+                "BuiltOtherwise"
             };
             return Err(Stop::escalate(
                 reason,
@@ -374,6 +372,18 @@ pub(crate) fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Re
         }
     }
     Ok(())
+}
+
+/// The version of a chart, or the commit of another repository, that a deployer has chosen.
+pub(crate) fn resolved_version<'a>(case: &Case<'a>) -> Option<&'a str> {
+    let (_, version) = case
+        .application
+        .recipe()?
+        .lineage
+        .first()?
+        .versions
+        .first()?;
+    Some(version)
 }
 
 /// Whether a commit after the failure was seen changed the failing workloads: it may be the fix.

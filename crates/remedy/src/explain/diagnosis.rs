@@ -7,6 +7,7 @@ use super::{Graph, current, findings, own_change, repaired};
 use crate::case::Case;
 use crate::guards::signals_of;
 use crate::history::InputHistory;
+use crate::revert::{check_base_build, resolved_version};
 use regraft_model::diagnosis::Hypothesis;
 use regraft_model::{Cause, Clue, Diagnosis, Observation, Ratio, Revision, Signal, SignalClass};
 use std::cmp::Reverse;
@@ -22,8 +23,8 @@ pub fn suspects(case: &Case<'_>, diagnosis: &Diagnosis) -> Vec<Revision> {
         return Vec::new();
     }
     let states = InputHistory::of(case, &repaired(case));
-    // The commits do not account for all that has changed.
-    if crate::revert::check_base_build(case, &states).is_err() {
+    // A range or a branch has moved, so the commits do not account for all that has changed.
+    if resolved_version(case).is_some() && check_base_build(case, &states).is_err() {
         return Vec::new();
     }
     let commits = states.suspect_commits();
