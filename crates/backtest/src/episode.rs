@@ -9,7 +9,7 @@ use regraft_engine::LOOKS_AN_INTERVAL;
 use regraft_engine::rerun::Rerun;
 use regraft_model::measure::{Counted, Counts, STEPS_AN_INTERVAL, Series};
 use regraft_model::{Issue, Policy, Ratio, Seconds, TargetKey, Timestamp};
-use regraft_remedy::{Outage, PrimeSuspect};
+use regraft_remedy::{MANY_IN_CLUSTER, Outage, PrimeSuspect};
 use regraft_telemetry::Range;
 use std::collections::BTreeSet;
 
@@ -18,8 +18,6 @@ const LEAD: Seconds = Seconds(1200);
 const TAIL: Seconds = Seconds(480);
 /// Its first reading is the baseline.
 const BASELINE: Seconds = Seconds(600);
-/// Failures that begin together in this many other namespaces probably have one cause.
-const MANY_NAMESPACES: usize = 10;
 /// Below this confidence, the pods and logs that a backtest lacks would have decided.
 const LIKELY: Ratio = Ratio::percent(80);
 
@@ -147,7 +145,7 @@ impl<'a> Episode<'a> {
                 .failing()
                 .all(|failing| failing.workload.namespace != **other)
         });
-        if others.len() >= MANY_NAMESPACES {
+        if others.len() >= MANY_IN_CLUSTER {
             suspect.is_contested = true;
             suspect.doubt = Some(format!(
                 "requests began to fail in {} other namespaces too",

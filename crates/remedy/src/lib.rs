@@ -61,9 +61,9 @@ pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use explain::bottleneck::bottleneck;
 pub use explain::{
-    ALREADY_PAGED, Failing, Graph, Outage, PrimeSuspect, Recovery, Slow, diagnose, is_covered,
-    is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in, recovery,
-    suspects,
+    ALREADY_PAGED, Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, diagnose,
+    is_covered, is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in,
+    recovery, suspects,
 };
 pub use guards::{
     CHANGED_OUTSIDE_GIT, HOOK_FAILED, boundaries_around, dangers, is_unwanted, limit_ends_at,

@@ -48,6 +48,7 @@ pub use latency::Slow;
 pub(crate) use own_change::{current, external_cause, external_cause_in, only_release_fails};
 pub use page::{ALREADY_PAGED, is_covered, next_action};
 pub(crate) use page::{Explained, page_once};
+pub use unexplained::MANY_IN_CLUSTER;
 pub(crate) use verdict::{Verdict, explain};
 pub(crate) use victims::outside;
 

@@ -6,9 +6,10 @@ use super::{Failing, Outage, began_together};
 use regraft_model::Observation::InCluster;
 use regraft_model::impact::ImpactKind;
 
-/// This many services that begin to fail together have one cause: in one namespace, and in one cluster.
+/// This many services that begin to fail together have one cause, if they share a namespace.
 const MANY_IN_NAMESPACE: usize = 4;
-const MANY_IN_CLUSTER: usize = 10;
+/// This many services that begin to fail together in a cluster have one cause.
+pub const MANY_IN_CLUSTER: usize = 10;
 
 /// Joins the outages without a suspect that share a broken callee, or that are many: people need one page for them.
 pub(super) fn merge(mut all: Vec<Outage>) -> Vec<Outage> {
