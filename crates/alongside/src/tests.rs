@@ -9,11 +9,27 @@ const A: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 const B: &str = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
 const URL: &str = "https://git.example.com/team/fleet";
 
-fn object(kind: &kinds::Kind, name: &str, spec: Value, status: Value) -> Object {
+/// Its status has only the fields that the watch keeps.
+fn object(kind: &kinds::Kind, name: &str, spec: Value, mut status: Value) -> Object {
     let version = format!("{}/v1", kind.group);
+    trim(&mut status, "status", kind);
     Object(
         json!({"apiVersion": version, "kind": kind.kind, "metadata": {"namespace": "ops", "name": name}, "spec": spec, "status": status}),
     )
+}
+
+fn trim(value: &mut Value, path: &str, kind: &kinds::Kind) {
+    match value {
+        _ if kind.fields.contains(&path) => {}
+        Value::Array(items) => items.iter_mut().for_each(|item| trim(item, path, kind)),
+        Value::Object(fields) => fields.retain(|name, field| {
+            let path = format!("{path}.{name}");
+            trim(field, &path, kind);
+            let is_kept = |kept: &&str| format!("{kept}.").starts_with(&format!("{path}."));
+            kind.fields.iter().any(is_kept)
+        }),
+        _ => {}
+    }
 }
 
 /// A hub, and the unit of its first object.
