@@ -16,6 +16,8 @@ impl TestDir {
     pub fn new(name: &str) -> Result<Self, Error> {
         let dir = tempfile::Builder::new()
             .prefix(&format!("regraft-{name}-"))
+            // More of them can look like a key, and regraft would hide the path in its messages.
+            .rand_bytes(3)
             .tempdir()
             .map_err(Error::file("create a folder in", std::env::temp_dir()))?;
         let path = dir.path().to_path_buf();
