@@ -161,6 +161,12 @@ struct Redactor<'t> {
 impl<'t> Redactor<'t> {
     fn take_word(&mut self) -> &'t str {
         let end = self.rest.find(is_delimiter).unwrap_or(self.rest.len());
+        // A private key may begin right after its name.
+        let before_key = self.rest[..end].strip_suffix("-----BEGIN");
+        let end = before_key
+            .map(str::len)
+            .filter(|end| *end > 0)
+            .unwrap_or(end);
         let (word, rest) = self.rest.split_at(end);
         self.rest = rest;
         word
