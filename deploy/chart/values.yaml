@@ -181,6 +181,8 @@ rbac:
   logs: true
   # Cordons nodes and evicts pods in every namespace, for an application with the duty `nodes`.
   nodes: false
+  # Deletes a node of Karpenter, or a Machine of Cluster API, once a person has approved that.
+  replaceNodes: false
   # Watches HorizontalPodAutoscalers and KEDA's ScaledObjects.
   scaling: true
   metrics:
@@ -209,7 +211,7 @@ log:
   format: json
   level: info
 
-# Merged into each member's file: sources, decryption, metrics, notifications, alertmanagers, alertTopics, teams and receive.tls.
+# Merged into each member's file: sources, decryption, metrics, logStores, notifications, alertmanagers, alertTopics, teams, receive.tls.
 extraConfig: {}
 #  notifications:
 #    receivers: [{ name: team, slack: { urlFile: /secrets/slack/url } }]

@@ -158,6 +158,8 @@ const fn for_class(class: SignalClass) -> Option<&'static str> {
         S::MetricsMissing => Cause::Metrics,
         S::StuckTerminating => Cause::Finalizer,
         S::CertificateExpiry => Cause::Certificate,
+        S::FailingBackend => return Some("repair the backend, or move its weight in the route"),
+        S::BackendRecovered => return Some("give the backend its weight in the route again"),
         S::OperationOver => return Some("delete the operation's file from `.regraft/operations/`"),
         _ => Cause::Unknown,
     })

@@ -5,10 +5,11 @@ use crate::screen::{STEP, Screen};
 use crate::timeline::{Release, Timeline};
 use crate::{Backtest, before};
 use regraft_api::backtest::{PastAction, PastDecision};
+use regraft_detect::logs::NewErrors;
 use regraft_engine::LOOKS_AN_INTERVAL;
 use regraft_engine::rerun::Rerun;
 use regraft_model::measure::{Counted, Counts, STEPS_AN_INTERVAL, Series};
-use regraft_model::{Issue, Policy, Ratio, Seconds, TargetKey, Timestamp};
+use regraft_model::{Issue, ObjectKey, Policy, Ratio, Seconds, TargetKey, Timestamp};
 use regraft_remedy::{MANY_IN_CLUSTER, Outage, PrimeSuspect};
 use regraft_telemetry::Range;
 use std::collections::BTreeSet;
@@ -37,11 +38,7 @@ impl<'a> Episode<'a> {
         timelines: &'a [Timeline],
         screen: &Screen,
     ) -> Vec<Self> {
-        let releases = timelines
-            .iter()
-            .flat_map(|timeline| std::iter::repeat(timeline).zip(timeline.releases.iter().skip(1)));
-        let mut releases = Vec::from_iter(releases);
-        releases.sort_by_key(|(_, release)| release.arrival.at);
+        let releases = arrivals(timelines);
         let between = |from: Timestamp, to: Timestamp| {
             let [from, to] = [from, to]
                 .map(|at| releases.partition_point(|(_, release)| release.arrival.at < at));
@@ -92,6 +89,37 @@ impl<'a> Episode<'a> {
                 .then_some(episode)
         };
         disturbed.iter().filter_map(episode).collect()
+    }
+
+    /// Decides about the errors that a workload's new pods had logged by `now`.
+    pub(crate) fn judge_errors(
+        (backtest, timelines, screen): (&'a Backtest, &'a [Timeline], &Screen),
+        (timeline, workload): (&Timeline, &ObjectKey),
+        (errors, now): (NewErrors, Timestamp),
+        findings: &mut Findings,
+    ) {
+        let start = before(now, LEAD).min(before(errors.since, BASELINE));
+        let mut releases = arrivals(timelines);
+        releases.retain(|(_, release)| (start..=now).contains(&release.arrival.at));
+        let episode = Self {
+            backtest,
+            timelines,
+            releases,
+            namespaces: BTreeSet::new(),
+            range: Range {
+                start,
+                end: now,
+                step: STEP,
+                window: STEP,
+            },
+        };
+        let mut rerun = episode.begin();
+        for release in &episode.releases {
+            episode.apply(&mut rerun, release);
+        }
+        for outage in rerun.log(&episode.key(timeline), workload, errors) {
+            episode.decide(&outage, now, screen, findings);
+        }
     }
 
     pub(crate) fn judge(
@@ -223,6 +251,16 @@ impl<'a> Episode<'a> {
             series: all.iter().filter_map(cut).collect(),
         }
     }
+}
+
+/// The releases of the period, in the order of their arrival.
+pub(crate) fn arrivals(timelines: &[Timeline]) -> Vec<(&Timeline, &Release)> {
+    let releases = timelines
+        .iter()
+        .flat_map(|timeline| std::iter::repeat(timeline).zip(timeline.releases.iter().skip(1)));
+    let mut releases = Vec::from_iter(releases);
+    releases.sort_by_key(|(_, release)| release.arrival.at);
+    releases
 }
 
 /// A pod that stops answering its scrapes shows only the few failures of the restart before. Its callers date the real onset.

@@ -5,10 +5,13 @@
 //! Prometheus ──────┴─ screen: five-minute counts ─> episode: each scrape, by `engine::rerun` ─┴─> report
 //! ```
 //!
+//! With a log store, `logs` also judges the releases that have no request counters.
+//!
 //! It reads only, with one query at a time. It holds the samples of one part or one episode, never those of the whole period.
 
 mod episode;
 mod findings;
+mod logs;
 mod pods;
 mod report;
 mod rollout;
@@ -24,7 +27,7 @@ use findings::Findings;
 use pods::Pods;
 use regraft_api::backtest::ClusterBacktest;
 use regraft_model::{ApplicationName, ClusterName, Seconds, Timestamp};
-use regraft_telemetry::{Error, Prometheus, Range};
+use regraft_telemetry::{Error, LogStore, LogStoreError, Prometheus, Range};
 use screen::{STEP, Screen};
 use std::collections::BTreeSet;
 use timeline::Timeline;
@@ -46,6 +49,8 @@ pub struct Backtest {
     pub until: Timestamp,
     /// The applications to report; all if empty. The others still count as suspects.
     pub applications: BTreeSet<ApplicationName>,
+    /// Its log store.
+    pub logs: Option<LogStore>,
 }
 
 /// The failed readings. One of them must not cost the whole result.
@@ -94,9 +99,51 @@ impl Backtest {
                 episode.judge(&counts, &screen, &mut findings);
             }
         }
+        if let Err(error) = self
+            .read_logs(&timelines, &screen, &mut findings, &progress)
+            .await
+        {
+            unread.ranges.push(format!("error lines: {error}"));
+        }
         let mut report = report::of(self, &timelines, (&screen, &pods), findings);
         report.unseen.extend(unread.ranges);
         Ok(report)
+    }
+
+    /// Judges the releases without request counters by their error lines.
+    async fn read_logs(
+        &self,
+        timelines: &[Timeline],
+        screen: &Screen,
+        findings: &mut Findings,
+        progress: &impl Fn(&str, usize, usize),
+    ) -> Result<(), LogStoreError> {
+        let Some(store) = &self.logs else {
+            return Ok(());
+        };
+        let mut releases = episode::arrivals(timelines);
+        releases.retain(|(timeline, _)| self.reports(timeline));
+        for (done, (timeline, release)) in releases.iter().enumerate() {
+            progress("reading logs", done, releases.len());
+            let (arrival, confirm_for) = (release.arrival, timeline.application.policy.confirm_for);
+            for rollout in &release.rollouts {
+                let workload = &rollout.workload;
+                if let Some(effect) = arrival.in_effect
+                    && !screen.has_counts(&workload.namespace, arrival.at)
+                    && let Some(errors) =
+                        logs::new_errors(store, rollout, effect.from, confirm_for).await?
+                    && errors.1 <= self.until
+                {
+                    Episode::judge_errors(
+                        (self, timelines, screen),
+                        (timeline, workload),
+                        errors,
+                        findings,
+                    );
+                }
+            }
+        }
+        Ok(())
     }
 
     fn reports(&self, timeline: &Timeline) -> bool {

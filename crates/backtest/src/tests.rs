@@ -37,6 +37,7 @@ fn check(images: &[(i64, &str)], started: &[(&str, i64, std::ops::Range<i64>)], 
         since: Timestamp(0),
         until: Timestamp(i64::MAX),
         applications: BTreeSet::new(),
+        logs: None,
     };
     let report = report::of(
         &backtest,

@@ -1,4 +1,4 @@
-//! A few helpers that live long, and the results that they gave.
+//! A few helpers that live while there is work, and the results that they gave.
 
 use crate::cache::{Cache, Packed};
 use crate::error::Error;
@@ -10,7 +10,8 @@ use crate::wire::{Answer, Request};
 use crate::{Built, BuiltObject};
 use regraft_model::build_options::Options;
 use regraft_model::{Location, Object, Problem, Severity};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 /// What builds may take together and alone.
@@ -20,6 +21,8 @@ pub struct Limits {
     pub processes: usize,
     /// Processor time for one build.
     pub patience: Duration,
+    /// A process ends once it has had no build for one or two of these. The next one starts in some 50 ms.
+    pub idle_for: Duration,
 }
 
 impl Default for Limits {
@@ -27,22 +30,28 @@ impl Default for Limits {
         Self {
             processes: 2,
             patience: Duration::from_secs(20),
+            idle_for: Duration::from_secs(15),
         }
     }
 }
 
-/// Builds folders. Helpers start when they are needed, and end with it.
+/// Builds folders. Helpers start when they are needed, and end when they are not.
 pub struct Builder {
     program: Program,
     limits: Limits,
-    pool: Mutex<Pool>,
+    pool: Arc<Mutex<Pool>>,
+    /// The thread that ends idle helpers runs until this is dropped.
+    reaper: OnceLock<mpsc::Sender<()>>,
     freed: Condvar,
     cache: Mutex<Cache>,
 }
 
 #[derive(Default)]
 struct Pool {
+    /// The one that has waited longest comes first.
     idle: Vec<Process>,
+    /// So many of them have waited since the reaper's last look.
+    unused: usize,
     busy: usize,
     /// The builds that have asked for a place, and those that have got one.
     tickets: u64,
@@ -56,7 +65,8 @@ impl Builder {
         Self {
             program,
             limits,
-            pool: Mutex::default(),
+            pool: Arc::default(),
+            reaper: OnceLock::new(),
             freed: Condvar::new(),
             cache: Mutex::default(),
         }
@@ -186,7 +196,10 @@ impl Builder {
         pool.busy += 1;
         self.freed.notify_all();
         let idle = pool.idle.pop();
+        pool.unused = pool.unused.min(pool.idle.len());
         drop(pool);
+        self.reaper
+            .get_or_init(|| start_reaper(Arc::downgrade(&self.pool), self.limits.idle_for));
         let mut place = Place {
             builder: self,
             process: idle,
@@ -196,6 +209,27 @@ impl Builder {
         }
         Ok(place)
     }
+}
+
+fn start_reaper(pool: Weak<Mutex<Pool>>, idle_for: Duration) -> mpsc::Sender<()> {
+    let (running, ended) = mpsc::channel();
+    let reap = move || {
+        while ended.recv_timeout(idle_for) == Err(RecvTimeoutError::Timeout)
+            && let Some(pool) = pool.upgrade()
+        {
+            let mut pool = locked(&pool);
+            let unused = pool.unused;
+            pool.idle.drain(..unused);
+            pool.unused = pool.idle.len();
+        }
+    };
+    if let Err(error) = std::thread::Builder::new()
+        .name("build-reaper".to_owned())
+        .spawn(reap)
+    {
+        tracing::warn!(%error, "idle build helpers will stay");
+    }
+    running
 }
 
 /// How long a result holds.

@@ -105,7 +105,10 @@ impl Inputs {
     }
 
     /// Whether another revision has the same, and so the same result.
-    pub(crate) fn are_in(&self, files: &dyn Files) -> Result<bool, Error> {
+    ///
+    /// # Errors
+    /// A file cannot be read.
+    pub fn are_in(&self, files: &dyn Files) -> Result<bool, Error> {
         for (path, input) in &self.0 {
             let failed = |source| Error::Files {
                 path: path.clone(),

@@ -330,3 +330,33 @@ metadata: {name: a}
 data:
   BODY
 ";
+
+#[test]
+fn an_idle_helper_ends_and_the_next_build_starts_another() {
+    let dir = regraft_testbed::TestDir::new("idle-helper").unwrap();
+    // A link gives this test's helpers a name of their own.
+    let program = dir.path().join("idle-helper");
+    std::os::unix::fs::symlink(Binary::Builder.path().unwrap(), &program).unwrap();
+    let limits = Limits {
+        idle_for: Duration::from_millis(100),
+        ..Limits::default()
+    };
+    let builder = Builder::new(Program(program.clone()), limits);
+    let has_ended = || {
+        let mut processes = fs::read_dir("/proc").unwrap().flatten();
+        let is_helper = |line: Vec<u8>| line.starts_with(program.as_os_str().as_encoded_bytes());
+        match processes
+            .find(|process| fs::read(process.path().join("cmdline")).is_ok_and(is_helper))
+        {
+            Some(process) => Err(format!("{process:?} runs")),
+            None => Ok(()),
+        }
+    };
+    for body in ["x: 1", "x: 2"] {
+        let files = Disk::of(&CHART.replace("BODY", body));
+        let built = builder.build(&files, "shop", Tool::Helm, &Options::default());
+        assert_eq!(built.unwrap().objects.len(), 1);
+        regraft_testbed::wait::until("the helper ends", Duration::from_secs(60), has_ended)
+            .unwrap();
+    }
+}

@@ -19,6 +19,7 @@ use regraft_model::object::FIELD_MANAGER;
 use regraft_model::text::redact;
 use regraft_model::{Object, ObjectKey};
 use serde_json::json;
+use std::sync::Arc;
 
 impl Cluster {
     /// Carries out the acts of one request. Safe to drop at any point, and to repeat.
@@ -52,7 +53,7 @@ async fn carry_out(
 ) -> Result<(), ApplyFailure> {
     let key = act.key();
     let plain = |error: Error| failure(Some(act.key()), &error);
-    let resource = match connection.discovery.find(connection, &act.kind()).await {
+    let resource = match resource_of(connection, act).await {
         Err(Error::NoSuchKind { .. }) if matches!(act, Act::Delete(_)) => return Ok(()),
         found => found.map_err(plain)?,
     };
@@ -74,6 +75,21 @@ async fn carry_out(
         Err(error) if error.is_not_found() && live.is_some() => Ok(()),
         Err(error) => Err(explain_failure(&key, &resource, right(&write), &error)),
     }
+}
+
+/// Cluster API serves its Machines in other versions from release to release.
+pub(crate) async fn resource_of(
+    connection: &Connection,
+    act: &Act,
+) -> Result<Arc<Resource>, Error> {
+    let found = connection.discovery.find(connection, &act.kind()).await;
+    found.or_else(|error| match act {
+        Act::Replace { machine, .. } => connection
+            .discovery
+            .in_any_version(&machine.group, &machine.kind)
+            .ok_or(error),
+        _ => Err(error),
+    })
 }
 
 /// The verb and the subresource that RBAC must allow for a write.
@@ -115,9 +131,10 @@ pub(crate) async fn send(
             let (collection, _) = path.rsplit_once('/').unwrap_or_default();
             (Verb::Create, create(collection, &object.0))
         }
-        // Only an undo deletes, and no policy keeps regraft from trying one.
-        Write::Delete(_) if effect == Effect::DryRun => return Ok(()),
-        Write::Delete(uid) => (Verb::Delete, request::delete(path, &json!({"uid": uid}))),
+        Write::Delete(uid) => (
+            Verb::Delete,
+            request::deletion(path, &json!({"uid": uid}), effect),
+        ),
     };
     let verb = match effect {
         Effect::DryRun => Verb::DryRun,

@@ -125,8 +125,7 @@ async fn force(connection: &Connection, object: &Object) -> Result<(), Error> {
 async fn rehearse(connection: &Connection, acts: &ActRequest, act: &Act) -> Result<(), Miss> {
     let key = act.key();
     let plain = |error: Error| missed(&error, &failure(Some(act.key()), &error));
-    let resource = connection.discovery.find(connection, &act.kind()).await;
-    let resource = resource.map_err(plain)?;
+    let resource = act::resource_of(connection, act).await.map_err(plain)?;
     let to_missed = |right, error: Error| {
         missed(
             &error,

@@ -1,6 +1,7 @@
 //! The parts of a policy report that regraft keeps. Messages and properties may hold secrets, so they stay out.
 
 use regraft_model::Timestamp;
+use regraft_model::admission::is_about_limits;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -24,7 +25,8 @@ const DAY_S: i64 = 24 * 3600;
 /// The properties in which Falco gives the time of an event: nanoseconds since the epoch, or RFC 3339.
 const FALCO_TIMES: [&str; 3] = ["evt.time", "evt.time.iso8601", "evt.rawtime"];
 
-/// Keeps the failing results of at least medium severity, the newest first. Of equal results, it keeps the first of each day.
+/// Keeps the failing results that are about limits or of at least medium severity, the newest first. Of equal results, it keeps
+/// the first of each day.
 pub(crate) fn sift(report: &mut Value) {
     let created = report["metadata"]["creationTimestamp"].as_str();
     let created_s = created.and_then(unix_seconds);
@@ -37,10 +39,11 @@ pub(crate) fn sift(report: &mut Value) {
     let mut known = BTreeSet::new();
     results.retain(|result| {
         let counts = result["result"] == "fail"
-            && matches!(
-                result["severity"].as_str(),
-                Some("critical" | "high" | "medium")
-            );
+            && (is_about_limits(result)
+                || matches!(
+                    result["severity"].as_str(),
+                    Some("critical" | "high" | "medium")
+                ));
         let day = result["timestamp"]["seconds"].as_i64().map(|it| it / DAY_S);
         let same = ["policy", "rule", "severity", "resources"];
         counts && known.insert((day, same.map(|it| result[it].to_string())))

@@ -134,12 +134,24 @@ pub(crate) fn delete(
     path: &str,
     preconditions: &serde_json::Value,
 ) -> Result<http::Request<Body>, Error> {
-    let options = json!({
+    deletion(path, preconditions, Effect::Write)
+}
+
+/// The same, or its dry run. The server reads no options from the query of a deletion with a body.
+pub(crate) fn deletion(
+    path: &str,
+    preconditions: &serde_json::Value,
+    effect: Effect,
+) -> Result<http::Request<Body>, Error> {
+    let mut options = json!({
         "apiVersion": "v1",
         "kind": "DeleteOptions",
         "propagationPolicy": "Background",
         "preconditions": preconditions,
     });
+    if effect == Effect::DryRun {
+        options["dryRun"] = json!(["All"]);
+    }
     written(http::Request::delete(path), JSON_TYPE, &options, path)
 }
 

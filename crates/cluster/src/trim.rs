@@ -90,6 +90,7 @@ const NODE_METADATA: &[&str] = &[
 /// Annotations that show who is at work on a node, and what made it.
 const NODE_ANNOTATIONS: &[&str] = &[
     "weave.works/kured-reboot-in-progress",
+    "cluster.x-k8s.io/machine",
     "cluster.x-k8s.io/owner-kind",
     "cluster.x-k8s.io/owner-name",
     "cluster.x-k8s.io/cluster-namespace",

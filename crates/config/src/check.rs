@@ -116,6 +116,7 @@ impl Check<'_> {
             .alongside
             .map(|written| crate::alongside::read(self, written, &clusters, &repositories));
         let metrics = self.metrics(schema.metrics);
+        let log_stores = crate::log_stores::read(self, schema.log_stores);
         let alertmanagers = crate::alertmanagers::read(self, &schema.alertmanagers);
         let receive = schema
             .receive
@@ -153,6 +154,7 @@ impl Check<'_> {
             teams,
             clusters,
             metrics,
+            log_stores,
             alertmanagers,
             alert_topics,
             receive: match receive {

@@ -19,6 +19,7 @@ mod files;
 mod forge;
 mod github_app;
 mod keys;
+mod log_stores;
 mod mend;
 mod metrics;
 mod notifications;
@@ -49,6 +50,7 @@ pub use clusters::{ClusterAccess, Way};
 pub use dashboard::{Dashboard, Oidc, Token};
 pub use forge::Forge;
 pub use keys::{SigningKey, TrustedKeys};
+pub use log_stores::LogStoreAccess;
 pub use metrics::MetricsService;
 pub use receive::{AlertTopic, Receive, Sender, Sends};
 pub use schema::LogFormat;
@@ -116,6 +118,8 @@ pub struct MemberConfig {
     pub clusters: Vec<ClusterAccess>,
     /// Credentials for services with metrics.
     pub metrics: Vec<MetricsService>,
+    /// The log store of each cluster that has one.
+    pub log_stores: std::collections::BTreeMap<regraft_model::ClusterName, LogStoreAccess>,
     /// The Alertmanagers to read.
     pub alertmanagers: Vec<AlertmanagerAccess>,
     /// The topics with alerts.

@@ -17,10 +17,14 @@ pub struct MetricsService {
     pub name: String,
     /// The only place that gets its credentials.
     pub url: String,
+    /// The spans to read, if it is Datadog; empty for those of common tracers.
+    pub datadog_spans: Option<Vec<String>>,
     username: Option<String>,
     password: Option<SecretSource>,
     token: Option<SecretSource>,
     headers: BTreeMap<String, SecretString>,
+    /// Headers whose values are in files.
+    keys: Vec<(&'static str, SecretSource)>,
     authority: Option<PathBuf>,
     certificate: Option<(PathBuf, PathBuf)>,
     proxy: Option<SecretString>,
@@ -42,10 +46,14 @@ impl MetricsService {
             let secret = secret.as_ref().map(SecretSource::load);
             secret.transpose()
         };
+        let mut headers = self.headers.clone();
+        for (name, key) in &self.keys {
+            headers.insert((*name).to_owned(), key.load()?);
+        }
         Ok(Credentials {
             user: self.username.clone().zip(load(&self.password)?),
             token: load(&self.token)?,
-            headers: self.headers.clone(),
+            headers,
             authority: self.authority.clone(),
             certificate: self.certificate.clone(),
             proxy: self.proxy.clone(),
@@ -74,42 +82,60 @@ impl Check<'_> {
             .map(|given| {
                 self.name("service", &given.name);
                 self.unique(&mut names, &given.name, "metrics");
-                self.metrics_url(&given.url);
-                let (file, env) = (given.password_file.as_ref(), given.password_env.as_ref());
-                let password = self.secret("password", file, env);
-                let (file, env) = (given.token_file.as_ref(), given.token_env.as_ref());
-                let token = self.secret("token", file, env);
-                let is_half_named = password.is_some() != given.username.is_some();
-                if is_half_named || (password.is_some() && token.is_some()) {
-                    self.wrong(
-                        &given.name,
-                        "Ambiguous",
-                        format!(
-                            "the credentials of `{}` are incomplete, or there are two kinds",
-                            given.name.value
-                        ),
-                        "give `username` with `passwordFile`, or `tokenFile` alone",
-                    );
-                }
-                let certificate = self.certificate(&given);
-                let authority = given.ca_file.as_ref();
-                MetricsService {
-                    proxy: proxy(&given),
-                    authority: authority.map(|it| self.file("authority's certificate", it)),
-                    url: given.url.value.trim_end_matches('/').to_owned(),
-                    name: given.name.value,
-                    username: given.username,
-                    password,
-                    token,
-                    headers: given
-                        .headers
-                        .into_iter()
-                        .map(|(name, value)| (name, value.into()))
-                        .collect(),
-                    certificate,
-                }
+                self.service(given)
             })
             .collect()
+    }
+
+    pub(super) fn service(&mut self, given: schema::Metrics) -> MetricsService {
+        self.metrics_url(&given.url);
+        let (file, env) = (given.password_file.as_ref(), given.password_env.as_ref());
+        let password = self.secret("password", file, env);
+        let (file, env) = (given.token_file.as_ref(), given.token_env.as_ref());
+        let token = self.secret("token", file, env);
+        let is_half_named = password.is_some() != given.username.is_some();
+        if is_half_named || (password.is_some() && token.is_some()) {
+            self.wrong(
+                &given.name,
+                "Ambiguous",
+                format!(
+                    "the credentials of `{}` are incomplete, or there are two kinds",
+                    given.name.value
+                ),
+                if is_half_named && token.is_none() {
+                    "give `username` with `passwordFile`"
+                } else {
+                    "give `username` with `passwordFile`, or `tokenFile` alone"
+                },
+            );
+        }
+        let certificate = self.certificate(&given);
+        let authority = given.ca_file.as_ref();
+        let keys = given.datadog.iter().flat_map(|datadog| {
+            [
+                ("DD-API-KEY", &datadog.api_key_file),
+                ("DD-APPLICATION-KEY", &datadog.application_key_file),
+            ]
+        });
+        let keys =
+            keys.map(|(name, file)| (name, SecretSource::File(self.secret_file("key file", file))));
+        MetricsService {
+            keys: keys.collect(),
+            proxy: proxy(&given),
+            datadog_spans: given.datadog.map(|datadog| datadog.spans),
+            authority: authority.map(|it| self.file("authority's certificate", it)),
+            url: given.url.value.trim_end_matches('/').to_owned(),
+            name: given.name.value,
+            username: given.username,
+            password,
+            token,
+            headers: given
+                .headers
+                .into_iter()
+                .map(|(name, value)| (name, value.into()))
+                .collect(),
+            certificate,
+        }
     }
 
     fn metrics_url(&mut self, url: &Spanned<String>) {
@@ -159,7 +185,9 @@ mod tests {
             username: None,
             password: None,
             token: None,
+            datadog_spans: None,
             headers: BTreeMap::new(),
+            keys: Vec::new(),
             authority: None,
             certificate: None,
             proxy: None,

@@ -42,6 +42,9 @@ pub(super) struct File {
     /// Credentials of metrics services. Example: `[]`.
     #[serde(default)]
     pub(super) metrics: Vec<Metrics>,
+    /// [Elasticsearch or OpenSearch](../integrate/metrics.md#log-stores), for the logs of deleted pods and of the backtest. Example: `[]`.
+    #[serde(default)]
+    pub(super) log_stores: Vec<super::log_stores::Written>,
     /// [Alertmanagers](../integrate/notifications.md#alertmanager) whose alerts are evidence, and whose silences hold repairs.
     /// Example: `[]`.
     #[serde(default)]
@@ -378,6 +381,23 @@ pub(super) struct Metrics {
     /// Whether regraft reaches the service through the proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` choose. Example: `true`.
     #[serde(default)]
     pub(super) proxy_from_environment: bool,
+    /// The service is [Datadog](../integrate/vendors.md#metrics-from-datadog), with these keys.
+    /// Example: `{apiKeyFile: datadog.api-key, applicationKeyFile: datadog.application-key}`.
+    pub(super) datadog: Option<Datadog>,
+}
+
+/// The keys of a Datadog organization.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Datadog {
+    /// File with an API key. Example: `datadog.api-key`.
+    pub(super) api_key_file: Spanned<String>,
+    /// File with an application key that has the scope `timeseries_query`. Example: `datadog.application-key`.
+    pub(super) application_key_file: Spanned<String>,
+    /// The spans that begin a request; a service counts by the first that it has. Default: `those of common tracers`.
+    /// Example: `[servlet.request]`.
+    #[serde(default)]
+    pub(super) spans: Vec<String>,
 }
 
 /// Takes metrics from senders, by OTLP (gRPC, and HTTP at `/v1/metrics`) and Prometheus' remote write (`/api/v1/write`). They

@@ -135,6 +135,7 @@ pub fn of_node(node: &ObjectKey, roster: &Roster, rebooting: &[String]) -> Optio
             Remedy::CordonNode,
             Remedy::DrainAndCordon,
             Remedy::EvictLowPriority,
+            Remedy::ReplaceNode,
         ],
     };
     Some(passing(node, by, bars, evidence.to_owned()))

@@ -21,6 +21,15 @@ impl MemberState {
     pub(crate) fn supports(&self, feature: Feature) -> bool {
         self.format >= feature.since()
     }
+
+    /// Whether every member knows an action.
+    pub(crate) fn knows(&self, action: Remedy) -> bool {
+        match action {
+            Remedy::RunRunbook => self.supports(Feature::OnCall),
+            Remedy::ShiftTraffic | Remedy::ReplaceNode => self.supports(Feature::Rerouting),
+            _ => true,
+        }
+    }
 }
 
 /// A configuration without the fields that older members would drop: all members must record the same.
@@ -31,7 +40,10 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
     let mut fleet = fleet.clone();
     for application in fleet.applications.values_mut() {
         downgrade_policy(state, &mut application.policy);
+        let rules = &mut application.policy.playbook.rules;
+        rules.retain(|rule| rule.issue != Issue::FailingBackend);
     }
+    remove_unknown_actions(state, &mut fleet);
     if state.supports(Feature::Impact) {
         return Cow::Owned(fleet);
     }
@@ -43,26 +55,8 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
         let playbook = &mut application.policy.playbook;
         playbook.runbooks.clear();
         playbook.rules.retain(|rule| rule.issue != Issue::Outage);
-        // Without its rule, the issue would get the shipped actions.
-        for rule in playbook
-            .rules
-            .iter_mut()
-            .filter(|rule| rule.action == Remedy::RunRunbook)
-        {
-            rule.action = Remedy::NotifyOncall;
-        }
     }
     fleet.runbooks.clear();
-    fleet
-        .operations
-        .retain(|_, operation| operation.task.remedy() != Remedy::RunRunbook);
-    for allowed in fleet
-        .boundaries
-        .values_mut()
-        .filter_map(|boundary| boundary.allow.as_mut())
-    {
-        allowed.retain(|action| *action != Remedy::RunRunbook);
-    }
     if state.supports(Feature::Policies) {
         return Cow::Owned(fleet);
     }
@@ -92,6 +86,25 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
         application.build = Options::default();
     }
     Cow::Owned(fleet)
+}
+
+fn remove_unknown_actions(state: &MemberState, fleet: &mut Fleet) {
+    let applications = fleet.applications.values_mut();
+    let rules = applications.flat_map(|application| &mut application.policy.playbook.rules);
+    // Without its rule, the issue would get the shipped actions.
+    for rule in rules.filter(|rule| !state.knows(rule.action)) {
+        rule.action = Remedy::NotifyOncall;
+    }
+    fleet
+        .operations
+        .retain(|_, operation| state.knows(operation.task.remedy()));
+    for allowed in fleet
+        .boundaries
+        .values_mut()
+        .filter_map(|boundary| boundary.allow.as_mut())
+    {
+        allowed.retain(|action| state.knows(*action));
+    }
 }
 
 pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
@@ -127,12 +140,17 @@ pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
 
 pub(crate) fn downgrade_decision(state: &MemberState, mut decision: Decision) -> Decision {
     if let Decision::Act(plan) = &decision
-        && plan.action.remedy() == Some(Remedy::RunRunbook)
-        && !state.supports(Feature::OnCall)
+        && plan
+            .action
+            .remedy()
+            .is_some_and(|action| !state.knows(action))
     {
         return Decision::Escalate {
             reason: "NeedsAPerson".to_owned(),
-            message: "its runbook can start only once all members are upgraded".to_owned(),
+            message: format!(
+                "its action ({}) can start only once all members are upgraded",
+                plan.action
+            ),
             guards: Vec::new(),
             rejected: Vec::new(),
         };

@@ -5,6 +5,7 @@
 //! Guarantees: a failure is reported with its logs, or [`WAIT`] later without them. Log text goes only to the member's own log.
 //! Assumptions: all of this state can be lost. A member that takes over a release after its old pods are gone compares nothing.
 
+pub use regraft_detect::alerts::is_pod_of;
 pub use regraft_detect::logs::{LogPart, LogRead, Tail};
 
 use crate::assess::{errors_since, is_service};

@@ -226,10 +226,13 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
         );
     };
     if tracked.revision() != Some(&head.revision) || tracked.is_building(&application.name) {
-        let why = tracked
-            .unreadable
-            .clone()
-            .unwrap_or_else(|| "it is being read".to_owned());
+        let is_read = tracked.revision() == Some(&head.revision);
+        let doing = if is_read {
+            "it is being built"
+        } else {
+            "it is being read"
+        };
+        let why = tracked.unreadable.as_deref().unwrap_or(doing);
         return unknown(
             RevisionNotRead.as_str(),
             format!("{}: {why}", head.revision.short()),

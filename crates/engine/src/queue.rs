@@ -10,10 +10,8 @@ const REQUEUE_MS: i64 = 10_000;
 const REQUEUE_HEALTHY_MS: i64 = 60_000;
 /// A read or an apply may wait behind those of all other targets. Its target is reconciled less often by this much for each.
 const WAITING_MS_A_TARGET: i64 = 4;
-/// Healthy targets of other tools take turns at this distance, so that thousands cost no more than hundreds.
+/// Healthy targets take turns at this distance, so that thousands cost no more than hundreds.
 const TURN_MS: i64 = 300;
-/// So many of regraft's own targets share one turn: theirs cost less.
-const OWN_TARGETS_A_TURN: usize = 10;
 /// The longest time between two turns of one target.
 const MAX_ROUND_MS: i64 = 600_000;
 
@@ -124,11 +122,6 @@ impl WorkQueue {
 /// How long a read or an apply may wait behind the others, in a fleet of so many targets.
 pub(crate) fn answer_wait_ms(targets: usize) -> i64 {
     i64::try_from(targets).unwrap_or_default() * WAITING_MS_A_TARGET
-}
-
-/// The turns in a round of regraft's own targets.
-pub(crate) fn own_turns(state: &MemberState) -> usize {
-    state.assignments.len() / OWN_TARGETS_A_TURN
 }
 
 /// The time in which each of so many healthy targets has its turn.

@@ -114,7 +114,7 @@ impl Engine {
             return self.forget_target(key);
         }
         let is_unread = self.sources.read_if_outdated(&self.state, &key.application);
-        let is_building = self.sources.is_building(&key.application);
+        let is_building = self.sources.awaits_quick_build(&key.application);
         // Its status would only flap. The end of its build or its read queues it again.
         if let Some(parts) = self.targets.get_mut(key)
             && (is_building || (is_unread && parts.follower.is_none()))

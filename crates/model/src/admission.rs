@@ -74,3 +74,12 @@ impl Objection {
         }
     }
 }
+
+/// Whether a result of a policy report is about the limits of containers, such as Kyverno's `require-requests-limits`.
+#[must_use]
+pub fn is_about_limits(result: &serde_json::Value) -> bool {
+    let mut names = ["policy", "rule"]
+        .into_iter()
+        .filter_map(|field| result[field].as_str());
+    names.any(|name| name.to_lowercase().contains("limits"))
+}

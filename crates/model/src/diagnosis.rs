@@ -123,7 +123,12 @@ impl Cause {
             Self::MemoryLimit => &[R::IncreaseMemoryLimit],
             Self::CpuLimit => &[R::IncreaseCpuLimit, R::ScaleHorizontal],
             Self::Process => &[R::RestartPod, R::RestartDeployment, R::EnableCircuitBreaker],
-            Self::Node => &[R::CordonNode, R::DrainAndCordon, R::EvictLowPriority],
+            Self::Node => &[
+                R::CordonNode,
+                R::DrainAndCordon,
+                R::EvictLowPriority,
+                R::ReplaceNode,
+            ],
             Self::Neighbour => &[R::EvictLowPriority],
             Self::Capacity => &[R::AddNodeCapacity, R::EvictLowPriority],
             Self::Volume => &[R::GrowVolume],

@@ -3,9 +3,12 @@
 //! [`Signal::facts`] is their stored form, and only this module reads or writes its entries. A `String` that gives a reason is
 //! for people: a decision asks only whether the signal has it.
 
-use crate::plan::Bound;
+use crate::object::ObjectKey;
+use crate::plan::{Adjustment, Bound};
 use crate::ratio::Ratio;
 use crate::signal::Signal;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -64,6 +67,19 @@ pub const NO_DRAIN: Fact<String> = plain("noDrain");
 pub const NAMESPACES: Fact<Vec<String>> = list("namespaces");
 /// Why no eviction helps.
 pub const NO_EVICTION: Fact<String> = plain("noEviction");
+/// The object whose deletion replaces the node.
+pub const MACHINE: Fact<ObjectKey> = json("machine");
+
+// Routes.
+
+/// The weights to change.
+pub const WEIGHTS: Fact<Vec<Adjustment>> = json("weights");
+/// Present if the failing backend has no ready pod, so that a ready one shows its recovery.
+pub const HAD_NO_POD: Fact<bool> = plain("hadNoPod");
+/// The plan that moved the weights.
+pub const SHIFTED_BY: Fact<String> = plain("shiftedBy");
+/// Why a person has to decide whether they move back.
+pub const DOUBT: Fact<String> = plain("doubt");
 
 // Pools of nodes.
 
@@ -130,6 +146,14 @@ const fn plain<T: FromStr + ToString>(name: &'static str) -> Fact<T> {
         name,
         read: |text| text.parse().ok(),
         write: T::to_string,
+    }
+}
+
+const fn json<T: Serialize + DeserializeOwned>(name: &'static str) -> Fact<T> {
+    Fact {
+        name,
+        read: |text| serde_json::from_str(text).ok(),
+        write: |value| serde_json::to_string(value).unwrap_or_default(),
     }
 }
 

@@ -321,6 +321,9 @@ pub struct TargetStatus {
     /// Whether the cluster refused the last read of its logs; since format 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_logs: bool,
+    /// Whether it has the duty `nodes`, and does not see them; since format 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_nodes: bool,
     /// `allow` and `critical` of the boundaries around its workloads, by their names; since format 5.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub boundaries: BTreeMap<String, Box<crate::boundary::Boundary>>,
@@ -387,7 +390,8 @@ impl TargetStatus {
         let all = if class.is_measured() {
             self.signals.as_ref()
         } else {
-            Some(&self.notices).filter(|_| self.is_judged())
+            let is_unseen = self.lacks_nodes && class.is_about_nodes();
+            Some(&self.notices).filter(|_| self.is_judged() && !is_unseen)
         };
         Some(all?.iter().filter(move |signal| signal.class == class))
     }

@@ -30,10 +30,41 @@ words! {
         Pods => "pods",
         /// Share of its memory limit, 0 to 1, that the fullest container holds.
         MemoryShare => "memoryShare",
+        /// Bytes a second that all pods read from and write to disks.
+        DiskIo => "diskIo",
+        /// Share of the time, 0 to 1, in which the worst container waits for a disk.
+        DiskPressure => "diskPressure",
+        /// Packets a second with errors, or dropped, all pods together.
+        LostPackets => "lostPackets",
+        /// Bytes a second that the busiest of the pods' nodes reads and writes.
+        NodeDiskIo => "nodeDiskIo",
+        /// Share of the time in which tasks on the worst of those nodes wait for a disk.
+        NodeDiskPressure => "nodeDiskPressure",
+        /// Packets a second that the worst of those nodes loses.
+        NodeLostPackets => "nodeLostPackets",
+    }
+}
+
+impl Metric {
+    /// Those of disks and the network. They explain a fault, and raise no alarm by themselves.
+    pub const IO: [Self; 6] = [
+        Self::DiskIo,
+        Self::DiskPressure,
+        Self::LostPackets,
+        Self::NodeDiskIo,
+        Self::NodeDiskPressure,
+        Self::NodeLostPackets,
+    ];
+
+    /// Whether it is one of [`Self::IO`].
+    #[must_use]
+    pub fn is_io(self) -> bool {
+        Self::IO.contains(&self)
     }
 }
 
 /// A proxy measures a Service or a workload as a whole. The controller of such a series is this prefix, then the name.
+/// Its namespace is empty if the source knows none, as traces often do.
 pub const SERVICE_PREFIX: &str = "service/";
 
 /// One metric of the pods of one controller, oldest value first. For a custom metric, `M` is its name.

@@ -33,6 +33,22 @@ pub fn pool_in<'a>(
     found.next().filter(|_| found.next().is_none())
 }
 
+/// The object whose deletion replaces a node: the node itself under Karpenter, or its Machine in a MachineSet.
+#[must_use]
+pub fn machine_of(node: &Object) -> Option<ObjectKey> {
+    if node.label("karpenter.sh/nodepool").is_some() {
+        return Some(node.key());
+    }
+    let mark = |name| node.annotation(&format!("{}/{name}", MACHINE_DEPLOYMENT.0));
+    mark("owner-kind").filter(|kind| *kind == "MachineSet")?;
+    Some(ObjectKey {
+        group: MACHINE_DEPLOYMENT.0.to_owned(),
+        kind: "Machine".to_owned(),
+        namespace: mark("cluster-namespace")?.to_owned(),
+        name: mark("machine")?.to_owned(),
+    })
+}
+
 /// The most nodes that the cluster-autoscaler gives a MachineDeployment; none if it does not scale it.
 #[must_use]
 pub fn max_size(pool: &Object) -> Option<usize> {

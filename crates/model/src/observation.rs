@@ -148,11 +148,15 @@ observations! {
         LatencyCreeps:             For(82),     "latency has crept up with the age of the pods, at the usual load";
         CpuWithoutLoad:            For(80),     "the pods use much more CPU for the usual requests";
         BusyNeighbour:             For(80),     "only the pods beside a busy neighbour are slow";
+        WaitsForDisk:              For(80),     "its pods or their node wait for a disk far longer than usual";
+        LosesPackets:              For(75),     "its pods or their node lose far more packets than usual";
         MoreCpuEach:               For(72),     "each pod uses more CPU than before";
         SlowSinceRollout:          For(70),     "its answers have been slow since its newest rollout";
         MoreRequests:              For(60),     "the workload gets more requests than before";
+        BusyDisk:                  For(45),     "its pods or their node read and write far more than usual";
         MayNotBeLoad:              Against(10), "another service got slow first, so load may not be the cause";
         MayNotBeProcess:           Against(50), "another service got slow first, so the process may not be the cause";
+        MayBeDiskOrNetwork:        Against(50), "a disk or the network is troubled, so the process may not be the cause";
     }
     "Memory" {
         GrowsForDays:              For(95),     "memory has grown steadily for more than a day";

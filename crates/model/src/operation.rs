@@ -87,6 +87,11 @@ pub enum Task {
         /// A Job, a Workflow or the like.
         object: Object,
     },
+    /// Delete the machine of a node once, so that its controller makes another; since format 5.
+    ReplaceNode {
+        /// The node.
+        node: Incarnation,
+    },
 }
 
 /// One instance of a node or a pod, identified by its UID.
@@ -175,6 +180,7 @@ impl Task {
             Self::BreakCircuit { .. } => Remedy::EnableCircuitBreaker,
             Self::Isolate { .. } => Remedy::IsolateWorkload,
             Self::Run { .. } => Remedy::RunRunbook,
+            Self::ReplaceNode { .. } => Remedy::ReplaceNode,
         }
     }
 
@@ -182,7 +188,10 @@ impl Task {
     #[must_use]
     pub fn subject(&self) -> ObjectKey {
         match self {
-            Self::Cordon { node } | Self::Drain { node } | Self::Evict { node, .. } => ObjectKey {
+            Self::Cordon { node }
+            | Self::Drain { node }
+            | Self::Evict { node, .. }
+            | Self::ReplaceNode { node } => ObjectKey {
                 kind: "Node".to_owned(),
                 name: node.name.clone(),
                 ..ObjectKey::default()
@@ -198,7 +207,10 @@ impl Task {
     #[must_use]
     pub const fn node(&self) -> Option<&Incarnation> {
         match self {
-            Self::Cordon { node } | Self::Drain { node } | Self::Evict { node, .. } => Some(node),
+            Self::Cordon { node }
+            | Self::Drain { node }
+            | Self::Evict { node, .. }
+            | Self::ReplaceNode { node } => Some(node),
             _ => None,
         }
     }
@@ -219,7 +231,10 @@ impl Task {
     pub const fn stands(&self) -> bool {
         !matches!(
             self,
-            Self::Evict { .. } | Self::ReplacePod { .. } | Self::Run { .. }
+            Self::Evict { .. }
+                | Self::ReplacePod { .. }
+                | Self::Run { .. }
+                | Self::ReplaceNode { .. }
         )
     }
 }

@@ -39,6 +39,8 @@ words! {
         AutoscalerThrash => "autoscaler_thrash",
         /// Users suffer, and no commit is to blame; since format 4.
         Outage => "outage",
+        /// One weighted backend of a route fails, and another is well; since format 5.
+        FailingBackend => "failing_backend",
     }
 }
 
@@ -79,6 +81,10 @@ words! {
         StabilizeAutoscaler => "stabilize_autoscaler",
         /// Start a Runbook of the team's own, once; since format 4.
         RunRunbook => "run_runbook",
+        /// Propose to move the weight of a route's failing backend; since format 5.
+        ShiftTraffic => "shift_traffic",
+        /// Propose to delete a node's machine, so that another takes its place; since format 5.
+        ReplaceNode => "replace_node",
     }
 }
 
@@ -119,6 +125,8 @@ impl Remedy {
             Self::GrowVolume => "grow volume",
             Self::StabilizeAutoscaler => "stabilise autoscaler",
             Self::RunRunbook => "runbook",
+            Self::ShiftTraffic => "shift traffic",
+            Self::ReplaceNode => "replace node",
         }
     }
 
@@ -131,6 +139,7 @@ impl Remedy {
             | Self::CordonNode
             | Self::AddNodeCapacity
             | Self::IsolateWorkload
+            | Self::ShiftTraffic
             | Self::GrowVolume => Rung::Mitigate,
             Self::RestartPod
             | Self::RestartDeployment
@@ -140,6 +149,7 @@ impl Remedy {
             | Self::EvictLowPriority
             | Self::SetResources
             | Self::StabilizeAutoscaler
+            | Self::ReplaceNode
             | Self::RunRunbook => Rung::Remediate,
             Self::RollbackDeployment => Rung::RollBack,
             Self::NotifyOncall => Rung::Escalate,
@@ -153,6 +163,7 @@ impl Remedy {
             Self::CordonNode
             | Self::DrainAndCordon
             | Self::EnableCircuitBreaker
+            | Self::ShiftTraffic
             | Self::IsolateWorkload => true,
             Self::RestartPod
             | Self::RestartDeployment
@@ -166,14 +177,18 @@ impl Remedy {
             | Self::SetResources
             | Self::GrowVolume
             | Self::StabilizeAutoscaler
+            | Self::ReplaceNode
             | Self::RunRunbook => false,
         }
     }
 
-    /// Whether it fits every cause. Only its authors know what a runbook treats.
+    /// Whether it fits every cause. Only its authors know what a runbook treats, and a shift avoids any fault.
     #[must_use]
     pub const fn fits_any_cause(self) -> bool {
-        matches!(self, Self::NotifyOncall | Self::RunRunbook)
+        matches!(
+            self,
+            Self::NotifyOncall | Self::RunRunbook | Self::ShiftTraffic
+        )
     }
 }
 
@@ -182,7 +197,9 @@ impl Remedy {
 macro_rules! assert_lists_every_action {
     ($type:ident) => {
         const _: () = {
-            let mut listed = 1_u64 << Remedy::NotifyOncall as u32 | 1 << Remedy::RunRunbook as u32;
+            let mut listed = 1_u64 << Remedy::NotifyOncall as u32
+                | 1 << Remedy::RunRunbook as u32
+                | 1 << Remedy::ShiftTraffic as u32;
             let mut rest = $type::ALL;
             while let [first, others @ ..] = rest {
                 let mut remedies = first.remedies();
@@ -226,7 +243,10 @@ impl Issue {
             Self::NodePressure => &[R::DrainAndCordon, R::CordonNode, R::EvictLowPriority],
             Self::TrafficSurge => &[R::ScaleHorizontal, R::RunRunbook],
             Self::Outage => &[R::RunRunbook],
-            Self::NodeNotReady | Self::BadNode => &[R::CordonNode, R::DrainAndCordon],
+            Self::NodeNotReady | Self::BadNode => {
+                &[R::CordonNode, R::DrainAndCordon, R::ReplaceNode]
+            }
+            Self::FailingBackend => &[R::ShiftTraffic],
             Self::PendingPods => &[R::AddNodeCapacity, R::EvictLowPriority],
             Self::SecurityEvent => &[R::IsolateWorkload],
             Self::MissingResources => &[R::SetResources],
@@ -279,7 +299,9 @@ const SHIPPED: &[Rule] = &[
     rule(Issue::BadRelease, Remedy::RollbackDeployment, 0, 90),
     rule(Issue::TrafficSurge, Remedy::ScaleHorizontal, 0, 70),
     rule(Issue::NodeNotReady, Remedy::CordonNode, 0, 80),
+    rule(Issue::NodeNotReady, Remedy::ReplaceNode, 0, 80),
     rule(Issue::BadNode, Remedy::CordonNode, 0, 80),
+    rule(Issue::BadNode, Remedy::ReplaceNode, 0, 80),
     rule(Issue::PendingPods, Remedy::AddNodeCapacity, 0, 70),
     rule(Issue::PendingPods, Remedy::EvictLowPriority, 100, 80),
     rule(Issue::SecurityEvent, Remedy::IsolateWorkload, 70, 60),
@@ -288,6 +310,7 @@ const SHIPPED: &[Rule] = &[
     rule(Issue::VolumeFull, Remedy::GrowVolume, 85, 80),
     rule(Issue::AutoscalerThrash, Remedy::StabilizeAutoscaler, 0, 80),
     rule(Issue::Outage, Remedy::NotifyOncall, 0, 0),
+    rule(Issue::FailingBackend, Remedy::ShiftTraffic, 0, 70),
 ];
 
 /// Ordered rules. The first that fits wins; without one, regraft pages a person.

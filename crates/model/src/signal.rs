@@ -70,6 +70,10 @@ words! {
         CertificateExpiry => "CertificateExpiry",
         /// An operation has done its work, or its reason is gone: its file can leave Git.
         OperationOver => "OperationOver",
+        /// One weighted backend of a route fails, and another is well; since format 5.
+        FailingBackend => "FailingBackend",
+        /// A backend whose weight regraft has moved is well again; since format 5.
+        BackendRecovered => "BackendRecovered",
     }
 }
 
@@ -77,7 +81,7 @@ words! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Signal {
-    /// The workload; for symptoms of nodes, volumes and certificates, that object.
+    /// The workload; for symptoms of nodes, volumes, routes and certificates, that object.
     pub workload: ObjectKey,
     /// The workload's autoscaler, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -121,6 +125,15 @@ pub struct Signal {
 }
 
 impl SignalClass {
+    /// Whether only the application with the duty `nodes` reports it.
+    #[must_use]
+    pub const fn is_about_nodes(self) -> bool {
+        matches!(
+            self,
+            Self::NodePressure | Self::NodeNotReady | Self::BadNode | Self::NoCapacity
+        )
+    }
+
     /// Whether only metrics show it. A status holds these in `signals`, and all others in `notices`.
     #[must_use]
     pub fn is_measured(self) -> bool {
@@ -150,6 +163,8 @@ impl SignalClass {
             | Self::Evicted
             | Self::StuckTerminating
             | Self::CertificateExpiry
+            | Self::FailingBackend
+            | Self::BackendRecovered
             | Self::OperationOver => false,
         }
     }
@@ -170,7 +185,9 @@ impl SignalClass {
             Self::NoCapacity => Issue::PendingPods,
             Self::Security => Issue::SecurityEvent,
             Self::AutoscalerThrash => Issue::AutoscalerThrash,
+            Self::FailingBackend => Issue::FailingBackend,
             Self::SurgeOver
+            | Self::BackendRecovered
             | Self::LoadAhead
             | Self::Scheduled
             | Self::AheadOver
@@ -208,7 +225,9 @@ impl SignalClass {
     /// Whether it is planned work or a clean-up, and no fault.
     #[must_use]
     pub const fn is_routine(self) -> bool {
-        self.is_ahead() || self.is_over() || matches!(self, Self::OperationOver)
+        self.is_ahead()
+            || self.is_over()
+            || matches!(self, Self::OperationOver | Self::BackendRecovered)
     }
 
     /// Whether it never pages, even if it needs a person.

@@ -11,6 +11,7 @@ use crate::guards::{away, is_away, is_seen, result, signals_of, status};
 use crate::revert::touched_objects;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection, Rehearsal};
 use regraft_model::apply::Act;
+use regraft_model::facts;
 use regraft_model::operation::{Incarnation, Operation, Task};
 use regraft_model::plan::{Action, Answer, Rejected};
 use regraft_model::text::counted;
@@ -196,6 +197,13 @@ fn acts(case: &Case<'_>, operation: &Operation) -> Vec<Act> {
             let pods = pods.flat_map(|signal| &signal.pods).take(Task::MAX_PODS);
             let evictions = pods.cloned().map(Act::Evict);
             [cordon(node)].into_iter().chain(evictions).collect()
+        }
+        Task::ReplaceNode { node } => {
+            let machine = signal_of(case, operation).and_then(|signal| facts::MACHINE.of(signal));
+            Vec::from_iter(machine.map(|machine| Act::Replace {
+                node: node.clone(),
+                machine,
+            }))
         }
         Task::Evict { pods, .. } => pods.iter().cloned().map(Act::Evict).collect(),
         Task::ReplacePod { pod, .. } => vec![Act::Release(pod.clone()), Act::Evict(pod.clone())],

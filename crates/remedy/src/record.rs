@@ -134,6 +134,7 @@ impl Record {
             let request = TrialRequest {
                 application: self.application.clone(),
                 others: others.cloned().collect(),
+                unbuilt: Default::default(),
                 parent: self.to.clone(),
                 edits,
             };

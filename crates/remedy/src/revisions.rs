@@ -175,6 +175,9 @@ pub fn try_out(
             possible_readers.push(other.name.clone());
             continue;
         }
+        if request.unbuilt.contains(&other.name) && !may_read(revisions, request, other) {
+            continue;
+        }
         let reads = revisions.inputs(parent, other)?;
         let is_concerned = request
             .edits

@@ -23,6 +23,8 @@ pub struct TrialRequest {
     pub application: Application,
     /// The other applications of its repository.
     pub others: Vec<Application>,
+    /// Those of them whose slow builds still run. The trial waits only for one that may read an edited file.
+    pub unbuilt: BTreeSet<ApplicationName>,
     /// The revision that the edits apply to.
     pub parent: Revision,
     /// The edits.

@@ -50,6 +50,7 @@ mod services;
 mod skipped;
 mod sources;
 mod spec;
+mod splits;
 mod strip;
 mod texts;
 mod wiring;
@@ -69,6 +70,7 @@ pub use schedule::{Hours, hours};
 pub use scopes::KindScopes;
 pub use services::{selects, unmatched_ports};
 pub use sources::{Dependency, Kustomization, dependencies, kustomization, source_location};
+pub use splits::{Backend, Split, may_split, splits};
 pub use wiring::{Wiring, wiring_problems};
 pub use yaml::{
     Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, values_of,

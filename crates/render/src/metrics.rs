@@ -109,7 +109,9 @@ fn query(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<OwnQuery> {
         query: query.trim().to_owned(),
         hurts: hurts.unwrap_or_default(),
     };
-    if own.replaces().is_none() && Metric::ALL.iter().any(|metric| metric.as_str() == name) {
+    // Released versions let a query take the names of the metrics for disks and the network.
+    let is_taken = |metric: &Metric| metric.as_str() == name && !metric.is_io();
+    if own.replaces().is_none() && Metric::ALL.iter().any(is_taken) {
         let message = format!("regraft measures `{name}` itself");
         reader.fail(named_at, "SameName", message, "give it another name");
         return None;

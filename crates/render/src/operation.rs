@@ -128,7 +128,7 @@ fn task(reader: &mut Reader<'_>, spec: Fields<'_>, namespace: &str) -> Option<(T
     };
     let path = format!("spec.task.{name}");
     let known = match *name {
-        "cordon" | "drain" => spec::NodeTask::NAMES,
+        "cordon" | "drain" | "replaceNode" => spec::NodeTask::NAMES,
         "evict" => spec::Evict::NAMES,
         "replacePod" => spec::ReplacePod::NAMES,
         _ => spec::ObjectTask::NAMES,
@@ -144,6 +144,9 @@ fn task(reader: &mut Reader<'_>, spec: Fields<'_>, namespace: &str) -> Option<(T
             node: parts.node()?,
         },
         "drain" => Task::Drain {
+            node: parts.node()?,
+        },
+        "replaceNode" => Task::ReplaceNode {
             node: parts.node()?,
         },
         "evict" => {

@@ -159,6 +159,7 @@ fn severity(issue: Issue) -> Option<Unit> {
         | Issue::BadNode
         | Issue::MissingResources
         | Issue::AutoscalerThrash
+        | Issue::FailingBackend
         | Issue::Outage => return None,
     };
     Some(Unit { range, meaning })

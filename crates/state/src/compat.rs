@@ -64,6 +64,8 @@ pub enum Feature {
     Coverage,
     /// Releases with their verdicts, and bad versions. The audit names who merged a repair.
     History,
+    /// Signals about the backends of routes, the shift of their weights, and the replacement of nodes.
+    Rerouting,
 }
 
 impl Feature {
@@ -76,7 +78,7 @@ impl Feature {
             | TakeOver | DetailedAudit => TROUBLE_FORMAT,
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
-            Serving | Details | Consent | Onsets | Coverage | History => EFFECT_FORMAT,
+            Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::past::PodSeries;
 use crate::query::{Gives, Query};
 use crate::source::Protocol;
 use regraft_model::Timestamp;
-use regraft_model::measure::{Call, Count, Counted, Gauge, Metric, Sample, Series};
+use regraft_model::measure::{Call, Count, Counted, Gauge, Metric, SERVICE_PREFIX, Sample, Series};
 use serde::Deserialize;
 use serde::de::{Deserializer, SeqAccess, Visitor};
 use std::borrow::Cow;
@@ -41,7 +41,7 @@ impl Gathered {
     ) -> Result<(), Error> {
         let mut found = Found::new();
         for row in matrix(place, body)?.result {
-            if row.is_named() && row.is_in(namespaces) {
+            if row.is_named() && row.may_be_in(namespaces) {
                 row.put(query.gives, &mut found);
             }
         }
@@ -309,6 +309,12 @@ impl Row<'_> {
         namespaces
             .split('|')
             .any(|name| name == self.metric.namespace)
+    }
+
+    /// A service without a namespace may be in any.
+    fn may_be_in(&self, namespaces: &str) -> bool {
+        let is_service = self.metric.controller.starts_with(SERVICE_PREFIX);
+        self.is_in(namespaces) || (is_service && self.metric.namespace.is_empty())
     }
 
     fn put(self, gives: Gives, found: &mut Found) {

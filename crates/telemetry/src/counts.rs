@@ -115,8 +115,8 @@ impl Prometheus {
         let families = Family::of_servers(names).filter(|_| !self.has_own_requests());
         let families = Vec::from_iter(families);
         let groups = query::groups_within(namespaces, MAX_NAMESPACES_BYTES);
+        let mut counted: BTreeMap<(String, String), Protocol> = BTreeMap::new();
         for group in &groups {
-            let mut counted: BTreeMap<(String, String), Protocol> = BTreeMap::new();
             for family in &families {
                 for query in answers(family, &scope(group)) {
                     let (mut found, protocol) =
@@ -126,7 +126,9 @@ impl Prometheus {
                     };
                     // The first source that measures a controller knows best.
                     found.retain(|series| {
-                        group.split('|').any(|name| name == series.namespace)
+                        let may_be_anywhere =
+                            series.namespace.is_empty() && series.service().is_some();
+                        (may_be_anywhere || group.split('|').any(|name| name == series.namespace))
                             && counted
                                 .get(&key(series))
                                 .is_none_or(|known| known.complements(protocol))

@@ -217,7 +217,8 @@ fn after(status: u16) -> &'static str {
         401 => "check the credentials for it",
         403 => "give regraft's user this right, or check the credentials for it",
         404 => "check its address and path",
-        429 | 502..=504 => "check that it runs and is not overloaded; regraft retries",
+        429 => "raise its rate limit, or `metrics.interval` in the Cluster; regraft retries",
+        502..=504 => "check that it runs and is not overloaded; regraft retries",
         _ => "see its log",
     }
 }

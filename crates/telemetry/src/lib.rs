@@ -1,4 +1,5 @@
-//! Metrics of the workloads of a cluster, from services that speak Prometheus' HTTP API, or from senders.
+//! Metrics of the workloads of a cluster, from services that speak Prometheus' HTTP API, from Datadog, or from senders. Also
+//! their lines in a log store.
 //!
 //! ```text
 //! discover: is there a Prometheus, VictoriaMetrics, Thanos or Mimir? ─> Found      none ─> resource_metrics: now only
@@ -17,11 +18,14 @@ mod ask;
 mod attribution;
 mod calls;
 mod counts;
+mod datadog;
 mod direct;
 mod discover;
 mod error;
 mod family;
 mod gauges;
+mod io;
+mod log_store;
 mod names;
 mod past;
 mod prometheus;
@@ -31,13 +35,17 @@ pub mod received;
 mod resource;
 mod source;
 mod status;
+mod store;
 
 pub use ask::{Ask, AskError, MAX_ANSWER_BYTES};
 pub use counts::CountReader;
+pub use datadog::Datadog;
 pub use direct::{Credentials, direct};
 pub use discover::{Found, choose, discover};
 pub use error::Error;
+pub use log_store::{End, LogSearch, LogStore, LogStoreError, PodNames, StoredLines};
 pub use past::{PastPart, PodSeries};
 pub use prometheus::{History, Prometheus};
 pub use range::Range;
 pub use resource::resource_metrics;
+pub use store::{Part, Store};

@@ -8,6 +8,7 @@ use crate::ask::escaped;
 use crate::attribution::TARGET_INFO;
 use crate::error::Error;
 use crate::family::Family;
+use crate::io::IO_SOURCES;
 use crate::prometheus::{Prometheus, range_path, seconds};
 use crate::query::{self, CPU, HELD, LIMITS, MEMORY, PERIODS, THROTTLED};
 use crate::range::Range;
@@ -102,6 +103,7 @@ fn pattern() -> String {
             .flat_map(|proxy| [proxy.heartbeat, proxy.requests]),
     );
     stems.extend(LIMITS.map(|(name, _)| name));
+    stems.extend(IO_SOURCES.iter().flat_map(|source| source.counters));
     stems.extend(CALL_SOURCES.iter().filter_map(|calls| calls.failures));
     stems.extend(of_requests.filter(|stem| !stem.is_empty()));
     format!(

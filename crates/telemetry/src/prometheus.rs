@@ -382,10 +382,11 @@ fn steps_after(read: &[Series], steps: i64) -> i64 {
     (fits.saturating_mul(steps) / values).clamp(1, MAX_STEPS)
 }
 
-/// Whether a service with these gives every metric.
+/// Whether a service with these gives every metric that a repair needs.
 fn is_whole(names: &BTreeSet<String>) -> bool {
     let given = query::given(names);
-    Metric::ALL.iter().all(|metric| given.contains(metric))
+    let is_enough = |metric: &Metric| metric.is_io() || given.contains(metric);
+    Metric::ALL.iter().all(is_enough)
 }
 
 /// VictoriaMetrics would keep the newest half minute to itself without `latency_offset`; the others do not know it.

@@ -4,6 +4,7 @@ use crate::attribution::{
     CONTROLLER, NAMESPACE, POD, Scope, by_controller, label_replace, of_pod, of_service,
 };
 use crate::family::{Family, REPLICA_LABELS};
+use crate::io::IO_SOURCES;
 use crate::source::{Protocol, Source};
 use regraft_model::Seconds;
 use regraft_model::config::{Hurts, OwnQuery};
@@ -134,6 +135,11 @@ pub(crate) fn all(scope: &Scope<'_>) -> Vec<Query> {
     }
     if scope.has(PERIODS) && scope.has(THROTTLED) {
         add(Metric::Throttling, scope.throttling());
+    }
+    for source in &IO_SOURCES {
+        if let Some(text) = source.query(scope) {
+            add(source.metric, text);
+        }
     }
     queries
 }
@@ -269,7 +275,7 @@ impl Scope<'_> {
     }
 
     /// Without the rows of whole pods and of the containers that only hold a pod's network.
-    fn of_containers(&self) -> String {
+    pub(crate) fn of_containers(&self) -> String {
         let Self {
             labels, namespaces, ..
         } = self;

@@ -1,7 +1,8 @@
 //! The table of instrumentations: who counts requests, under which names, and how a series names its workload.
 
 use crate::status::{
-    CLASSIFICATION, CLIENT_HTTP, GRPC, GRPC_NAMES, HTTP, HTTP_CLASS, ISTIO_HTTP, Outcomes,
+    CLASSIFICATION, CLIENT_HTTP, GRPC, GRPC_NAMES, HTTP, HTTP_CLASS, ISTIO_HTTP, OTEL_SPAN,
+    Outcomes, SPAN,
 };
 
 /// In the pattern of a [`Naming::Encoded`], stands for the namespaces of a query.
@@ -185,6 +186,19 @@ pub(crate) const SOURCES: &[Source] = &[
         "grpc_server_processing_duration_seconds_count",
         &[("statusCode", GRPC_NAMES)],
     )),
+    // The Collector's connector, in either unit. Traces may be sampled, so a program's own counters come first.
+    spans("traces_span_metrics_duration_milliseconds_count"),
+    spans("traces_span_metrics_duration_seconds_count"),
+    // Tempo's generator.
+    Source {
+        histogram: "traces_spanmetrics_latency",
+        namings: &[
+            RESOURCE,
+            service(r#"k8s_pod_name="","#, "k8s_namespace_name", "service"),
+            without_namespace("service"),
+        ],
+        ..spans("traces_spanmetrics_calls_total")
+    },
     // A scrape adds the prefix `exported_` to the labels that its target has too.
     Source {
         histogram: "nginx_ingress_controller_request_duration_seconds",
@@ -442,6 +456,32 @@ const OPENTELEMETRY_NAMINGS: &[Naming] = &[
         pattern: "([^/]+)/([^/]+)",
     },
 ];
+const SPAN_NAMINGS: &[Naming] = &[
+    RESOURCE,
+    service(r#"k8s_pod_name="","#, "k8s_namespace_name", "service_name"),
+    without_namespace("service_name"),
+];
+
+const fn spans(requests: &'static str) -> Source {
+    Source {
+        only: r#"span_kind="SPAN_KIND_SERVER","#,
+        namings: SPAN_NAMINGS,
+        relayed: Some(r#"k8s_pod_name="","#),
+        ..proxy(
+            requests,
+            &[("otel_status_code", OTEL_SPAN), ("status_code", SPAN)],
+        )
+    }
+}
+
+/// A service of traces that name no namespace.
+const fn without_namespace(label: &'static str) -> Naming {
+    Naming::Encoded {
+        only: r#"k8s_namespace_name="","#,
+        label,
+        pattern: "()(.+)",
+    }
+}
 
 const fn proxy(requests: &'static str, outcomes: Outcomes) -> Source {
     Source {

@@ -62,6 +62,19 @@ pub(crate) const GRPC_NAMES: Statuses = Statuses {
     failed: "UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS|\
              Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss",
 };
+/// The status of a span. A server's span leaves it unset unless the server failed.
+pub(crate) const SPAN: Statuses = Statuses {
+    served: "STATUS_CODE_UNSET|STATUS_CODE_OK",
+    rejected: None,
+    redirected: None,
+    failed: "STATUS_CODE_ERROR",
+};
+/// The same as `otel.status_code` spells it.
+pub(crate) const OTEL_SPAN: Statuses = Statuses {
+    served: "OK|",
+    failed: "ERROR",
+    ..SPAN
+};
 /// Linkerd's own verdict.
 pub(crate) const CLASSIFICATION: Statuses = Statuses {
     served: "success",

@@ -198,7 +198,9 @@ export type SignalClass =
   | "Evicted"
   | "StuckTerminating"
   | "CertificateExpiry"
-  | "OperationOver";
+  | "OperationOver"
+  | "FailingBackend"
+  | "BackendRecovered";
 export type RequestClass = "ManualRollback";
 export type IncidentId = string;
 export type OutcomeKind = "Verified" | "Recovered" | "Superseded" | "Vetoed" | "Escalated" | "Expired" | "Unverified";
@@ -239,7 +241,9 @@ export type Remedy =
   | "set_resources"
   | "grow_volume"
   | "stabilize_autoscaler"
-  | "run_runbook";
+  | "run_runbook"
+  | "shift_traffic"
+  | "replace_node";
 export type Stage = "Waiting" | "Begun" | "Done" | "Failed" | "Expired" | "Lifted" | "Undone";
 export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
 export type SyncState = "Unknown" | "Synced" | "OutOfSync" | "Blocked" | "Unreachable" | "Suspended";
@@ -308,7 +312,21 @@ export type Guard =
   | "Admission"
   | "Deployer";
 export type MemberRole = "leader" | "follower" | "learner" | "unknown" | "none";
-export type Metric = "requests" | "errors" | "latency" | "cpu" | "memory" | "throttling" | "pods" | "memoryShare";
+export type Metric =
+  | "requests"
+  | "errors"
+  | "latency"
+  | "cpu"
+  | "memory"
+  | "throttling"
+  | "pods"
+  | "memoryShare"
+  | "diskIo"
+  | "diskPressure"
+  | "lostPackets"
+  | "nodeDiskIo"
+  | "nodeDiskPressure"
+  | "nodeLostPackets";
 export type Reach = "committed" | "uncommitted" | "observed" | "none";
 export type Role = "team" | "viewer" | "operator" | "admin";
 export type Trust = "unsafe" | "safe" | "too few to tell";

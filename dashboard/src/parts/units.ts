@@ -25,18 +25,24 @@ function bytes(value: number): string {
   return `${DIGITS.format(value / 1024 ** power)} ${units[power]}`;
 }
 
+const throughput = (value: number) => `${bytes(value)}/s`;
+const POWERS_OF_TWO = Array.from({ length: 50 }, (_, power) => 2 ** power);
+
 const UNITS = new Map<string, Unit>([
   ["requests", { title: "Requests", scope: "all pods", format: rate }],
   ["errors", { title: "Errors", scope: "all pods", format: rate }],
   ["latency", { title: "Latency", scope: "95th percentile", format: seconds }],
   ["cpu", { title: "CPU", scope: "cores, all pods", format: cores }],
-  [
-    "memory",
-    { title: "Memory", scope: "largest pod", format: bytes, ticks: Array.from({ length: 50 }, (_, power) => 2 ** power) },
-  ],
+  ["memory", { title: "Memory", scope: "largest pod", format: bytes, ticks: POWERS_OF_TWO }],
   ["throttling", { title: "Throttling", scope: "time at the CPU limit", format: share }],
   ["pods", { title: "Pods", scope: "measured", format: plain }],
   ["memoryShare", { title: "Memory of the limit", scope: "fullest container", format: share }],
+  ["diskIo", { title: "Disk I/O", scope: "all pods", format: throughput, ticks: POWERS_OF_TWO }],
+  ["diskPressure", { title: "Disk pressure", scope: "time waited, worst container", format: share }],
+  ["lostPackets", { title: "Lost packets", scope: "errors and drops, all pods", format: rate }],
+  ["nodeDiskIo", { title: "Node disk I/O", scope: "busiest node", format: throughput, ticks: POWERS_OF_TWO }],
+  ["nodeDiskPressure", { title: "Node disk pressure", scope: "time waited, worst node", format: share }],
+  ["nodeLostPackets", { title: "Node lost packets", scope: "errors and drops, worst node", format: rate }],
 ]);
 
 export function unitOf(metric: string): Unit {

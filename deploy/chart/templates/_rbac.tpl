@@ -161,6 +161,16 @@ subjects:
   verbs: [create]
 {{- end -}}
 
+{{/* Karpenter replaces a deleted node, and Cluster API a deleted Machine. */}}
+{{- define "regraft.rules.replace-nodes" }}
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get, delete]
+- apiGroups: [cluster.x-k8s.io]
+  resources: [machines]
+  verbs: [get, delete]
+{{- end -}}
+
 {{- define "regraft.rules.scaling" }}
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]

@@ -19,6 +19,7 @@
     {{- $_ := set $features "logs" (dict "namespaces" $rbac.apply.namespaces) }}
   {{- end }}
   {{- if $rbac.nodes }}{{ $_ := set $features "nodes" (dict) }}{{ end }}
+  {{- if $rbac.replaceNodes }}{{ $_ := set $features "replace-nodes" (dict) }}{{ end }}
   {{- if $rbac.scaling }}{{ $_ := set $features "scaling" (dict) }}{{ end }}
   {{- if $rbac.metrics.enabled }}{{ $_ := set $features "metrics" (dict) }}{{ end }}
   {{- with $rbac.metrics.namespaces }}{{ $_ := set $features "query-metrics" (dict "namespaces" .) }}{{ end }}

@@ -72,6 +72,7 @@ pub fn backtest(recording: Recording, builds: &Builds) -> Result<Outcome> {
             since: Timestamp(recording.start_ms),
             until: Timestamp(recording.end_ms),
             applications: Default::default(),
+            logs: None,
         };
         let (reader, head, mut timelines) = (
             member.git.reader(),

@@ -35,6 +35,8 @@ pub enum Binary {
     Helm,
     /// A forge, which is an OIDC provider too.
     Gitea,
+    /// An OIDC provider.
+    Dex,
     /// The jar of Kafka's broker, among those that it needs.
     Kafka,
     /// A module of a mail server in Python.
@@ -45,6 +47,14 @@ pub enum Binary {
     ArgoCd,
     /// Flagger, beside Argo Rollouts and the CRDs of both.
     Flagger,
+    /// KEDA's operator, beside its metrics adapter and its CRDs.
+    Keda,
+    /// The OpenTelemetry Collector.
+    Collector,
+    /// The folder with OpenSearch and its Java.
+    OpenSearch,
+    /// Kyverno's admission controller, beside its reports controller and its manifests.
+    Kyverno,
     /// The folder with the images of `tests/stacks`.
     StackImages,
     /// The product.
@@ -74,11 +84,16 @@ impl Binary {
             Self::CoreDns => ("coredns", "REGRAFT_COREDNS"),
             Self::Helm => ("helm", "REGRAFT_HELM"),
             Self::Gitea => ("gitea", "REGRAFT_GITEA"),
+            Self::Dex => ("dex", "REGRAFT_DEX"),
             Self::Kafka => ("kafka", "REGRAFT_KAFKA"),
             Self::Aiosmtpd => ("aiosmtpd", "REGRAFT_AIOSMTPD"),
             Self::Flux => ("source-controller", "REGRAFT_FLUX"),
             Self::ArgoCd => ("argocd", "REGRAFT_ARGOCD"),
             Self::Flagger => ("flagger", "REGRAFT_FLAGGER"),
+            Self::Keda => ("keda", "REGRAFT_KEDA"),
+            Self::Collector => ("collector", "REGRAFT_COLLECTOR"),
+            Self::OpenSearch => ("opensearch", "REGRAFT_OPENSEARCH"),
+            Self::Kyverno => ("kyverno", "REGRAFT_KYVERNO"),
             Self::StackImages => ("the images of the stacks", "REGRAFT_STACK_IMAGES"),
             Self::Regraft => ("regraft", "REGRAFT_BINARY"),
             Self::Builder => ("regraft-builder", "REGRAFT_BUILDER"),

@@ -6,10 +6,14 @@
 //!          ├─ RealCluster    a control plane with real kubelets and real containers, in namespaces of its own
 //!          ├─ Prometheus     metrics of the pods that KWOK plays; Load gives them requests, Past a history
 //!          ├─ Alertmanager   takes alerts and silences, and notifies nobody
+//!          ├─ Collector      turns traces into span metrics
+//!          ├─ OpenSearch     a store of logs
 //!          ├─ GitServer      bare repository behind http (git http-backend), holdable pushes
 //!          ├─ SshServer      the same repository behind sshd
 //!          ├─ Gitea          a forge with pull requests, and an OIDC provider
+//!          ├─ Dex            another OIDC provider
 //!          ├─ alongside      real Flux or real Argo CD for a control plane
+//!          ├─ Addon          the controllers of another project, for a control plane
 //!          ├─ Member         `regraft serve`, killed and restarted by pid
 //!          ├─ Installation   one or three members with their certificates, and a person's command line
 //!          └─ Fleet          all of them at once
@@ -21,14 +25,17 @@
 //! by the kernel (`setpriv --pdeathsig`). Nothing here fakes a server, and
 //! nothing here is part of the product.
 
+mod addon;
 pub mod alertmanager;
 pub mod alongside;
 mod binaries;
 mod chain;
 pub mod charts;
 mod clock;
+mod collector;
 mod controlplane;
 pub mod dashboard;
+mod dex;
 mod dir;
 mod error;
 pub mod fleet;
@@ -39,9 +46,13 @@ mod inbox;
 mod installation;
 mod interrupt;
 mod kafka;
+pub mod keda;
+mod kinds;
+pub mod kyverno;
 mod load;
 mod mail;
 mod member;
+mod opensearch;
 mod past;
 pub mod past_releases;
 mod pki;
@@ -52,13 +63,16 @@ pub mod realnode;
 pub mod wait;
 mod webhook;
 
+pub use addon::Addon;
 pub use alertmanager::Alertmanager;
 pub use binaries::{Binary, checkout};
 pub use chain::Chain;
 pub use clock::{Stopwatch, unix_time_ms, unix_time_s};
+pub use collector::Collector;
 pub use controlplane::{
     ApiRequests, AuditMark, ControlPlane, StartOptions, WriteAttempt, serve_pool, start_fleet,
 };
+pub use dex::Dex;
 pub use dir::TestDir;
 pub use error::Error;
 pub use fleet::{Fleet, FleetOptions};
@@ -71,9 +85,11 @@ pub use inbox::{Inbox, Letter, Reply};
 pub use installation::{Installation, InstallationOptions};
 pub use interrupt::end_cleanly_on_signals;
 pub use kafka::KafkaBroker;
+pub use kinds::definition;
 pub use load::Load;
 pub use mail::MailServer;
 pub use member::{Member, MemberOptions};
+pub use opensearch::OpenSearch;
 pub use past::Past;
 pub use ports::Port;
 pub use process::{Process, Program, Signal, Usage};

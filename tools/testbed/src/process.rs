@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
+use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -213,6 +214,27 @@ impl Process {
                 log: last_lines(&self.log, SHOWN_LOG_LINES),
             }),
         }
+    }
+
+    /// Waits until `probe` succeeds. It fails at once, with the end of the log, if the program ends.
+    pub(crate) fn wait_until(
+        &mut self,
+        bound: Duration,
+        mut probe: impl FnMut() -> Result<(), String>,
+    ) -> Result<(), Error> {
+        let what = format!("{} is ready", self.name);
+        wait::until(&what, bound, || match self.check() {
+            Ok(()) => probe().map(Ok),
+            ended => Ok(ended),
+        })?
+    }
+
+    /// The same, until a port of loopback accepts a connection.
+    pub(crate) fn wait_listening(&mut self, port: u16, bound: Duration) -> Result<(), Error> {
+        self.wait_until(bound, || {
+            let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port));
+            stream.map(drop).map_err(|error| error.to_string())
+        })
     }
 
     /// Its exit status once it ended.

@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::ValueEnum;
 
 use super::{
-    Deployer, Prepared, alertmanager, builder, controlplane, dashboard, delivery, gitea, helm,
-    node, packages, prometheus, receivers, released, rocksdb, sops, sshd,
+    Deployer, Prepared, alertmanager, builder, controlplane, counterparts, dashboard, gitea, helm,
+    node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, sshd,
 };
 use crate::workspace::Workspace;
 
@@ -34,8 +34,16 @@ pub(crate) enum Part {
     ArgoCd,
     /// Only if an earlier run has built it.
     Flux,
+    Dex,
     /// Argo Rollouts and Flagger.
     Delivery,
+    Keda,
+    /// The OpenTelemetry Collector.
+    Collector,
+    /// Only from conda-forge.
+    #[value(name = "opensearch")]
+    OpenSearch,
+    Kyverno,
     Nodes,
     StackImages,
     Released,
@@ -118,7 +126,12 @@ impl Part {
             Self::Sops => sops::find(workspace),
             Self::ArgoCd => Deployer::ArgoCd.find(workspace),
             Self::Flux => Deployer::Flux.find(workspace),
-            Self::Delivery => delivery::build(workspace),
+            Self::Dex => counterparts::DEX.build(workspace),
+            Self::Delivery => counterparts::DELIVERY.build(workspace),
+            Self::Keda => counterparts::KEDA.build(workspace),
+            Self::Collector => counterparts::COLLECTOR.build(workspace),
+            Self::OpenSearch => opensearch::find(workspace),
+            Self::Kyverno => counterparts::KYVERNO.build(workspace),
             Self::Nodes => node::build(workspace),
             Self::StackImages => node::stack_images(workspace),
             Self::Released => released::build(workspace, so_far),

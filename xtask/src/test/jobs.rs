@@ -49,7 +49,7 @@ pub(super) fn leave_to_full(suites: &mut [Suite]) -> Vec<String> {
 /// Removes the tests that cannot run on this machine. Gives a line for each condition that is not met.
 pub(super) fn skip(suites: &mut [Suite], prepared: &Prepared) -> Vec<String> {
     let mut skipped = Vec::new();
-    for condition in &CONDITIONS {
+    for condition in CONDITIONS {
         let has_it = |name: &str| name.starts_with(condition.tests);
         if names(suites).any(|name| has_it(&name)) && !(condition.is_met)(prepared) {
             take(suites, has_it);

@@ -164,14 +164,14 @@ impl Run<'_> {
         let upgrades = tier == Tier::Full && bootstrap::released::has_history(workspace);
         let more = [
             no_nodes.is_none().then_some(Part::Nodes),
-            (tier == Tier::Full).then_some(Part::Delivery),
             upgrades.then_some(Part::Released),
         ];
+        let of_full = needs::all_parts().filter(|_| tier == Tier::Full);
         let sources = suites::sources(metadata)?;
         self.announce("prepare and build");
         let (prepared, mut suites) = bootstrap::prepare_beside(
             workspace,
-            Parts::All.and(more.into_iter().flatten()),
+            Parts::All.and(more.into_iter().flatten().chain(of_full)),
             |prepared| suites::build_all(workspace, prepared, &sources),
         )?;
         let tests = Vec::from_iter(jobs::names(&suites));

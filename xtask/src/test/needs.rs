@@ -8,7 +8,7 @@ use crate::bootstrap::{Part, Prepared};
 use crate::run;
 
 /// A job gets the variables of its tests' parts and no others, so a missing row fails in every run.
-const PARTS: [(Part, &[&str]); 14] = [
+const PARTS: &[(Part, &[&str])] = &[
     (
         Part::SystemTools,
         &[
@@ -45,7 +45,10 @@ const PARTS: [(Part, &[&str]); 14] = [
         Part::Prometheus,
         &[
             "node/healing::backtest",
+            "node/healing::disks",
+            "node/healing::kyverno",
             "node/healing::metrics",
+            "node/healing::traces",
             "node/people::alerts",
             "node/people::browser",
             "node/scenarios::load",
@@ -89,6 +92,7 @@ const PARTS: [(Part, &[&str]); 14] = [
             "node/alongside::delivery::promotion",
         ],
     ),
+    (Part::Dex, &["node/people::web::dex"]),
     (Part::Kafka, &["notify/telling::servers"]),
     (
         Part::Mail,
@@ -101,10 +105,14 @@ const PARTS: [(Part, &[&str]); 14] = [
     ),
     (Part::Delivery, &["node/alongside::delivery"]),
     (Part::Flux, &["node/alongside::flux"]),
+    (Part::Keda, &["node/scenarios::load::keda"]),
+    (Part::Collector, &["node/healing::traces"]),
+    (Part::OpenSearch, &["node/healing::log_store"]),
+    (Part::Kyverno, &["node/healing::kyverno"]),
 ];
 
 /// The tests that are marked `#[ignore]` because a machine may lack something.
-pub(super) const CONDITIONS: [Condition; 6] = [
+pub(super) const CONDITIONS: &[Condition] = &[
     Condition {
         tests: "diff/health_suites",
         what: "REGRAFT_DATA, a folder with the suites of other projects",
@@ -124,6 +132,11 @@ pub(super) const CONDITIONS: [Condition; 6] = [
         },
     },
     Condition {
+        tests: "node/scenarios::load::keda",
+        what: "the right to make a network namespace",
+        is_met: |_| may_unshare("--net true"),
+    },
+    Condition {
         tests: "node/alongside::argocd",
         what: "Argo CD from conda-forge (micromamba on the PATH), and the right to make a network namespace",
         is_met: |prepared| prepared.has(Part::ArgoCd) && may_unshare("--net true"),
@@ -137,6 +150,16 @@ pub(super) const CONDITIONS: [Condition; 6] = [
         tests: "node/alongside::flux",
         what: "Flux, which `--deployer flux` builds once",
         is_met: |prepared| prepared.has(Part::Flux),
+    },
+    Condition {
+        tests: "node/healing::kyverno",
+        what: "the right to make a network namespace",
+        is_met: |_| may_unshare("--net true"),
+    },
+    Condition {
+        tests: "node/healing::log_store",
+        what: "OpenSearch from conda-forge (micromamba on the PATH)",
+        is_met: |prepared| prepared.has(Part::OpenSearch),
     },
 ];
 
@@ -152,11 +175,18 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/alongside::flux",
     "node/chart::cluster",
     "node/healing::admission::an_unanswered",
+    "node/healing::datadog",
+    "node/healing::disks",
+    "node/healing::kyverno",
+    "node/healing::log_store",
+    "node/healing::machines",
     "node/healing::metrics",
     "node/healing::nodes",
     "node/healing::operations",
+    "node/healing::routes",
     "node/healing::score",
     "node/healing::security",
+    "node/healing::traces",
     "node/members::agent::a_cluster",
     "node/members::certificates::members_agree",
     "node/members::keys::cluster",
@@ -165,6 +195,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/people::mirror",
     "node/people::notify::incidents",
     "node/people::on_call",
+    "node/people::web::dex",
     "node/people::web::trio",
     "node/scenarios::ask",
     "node/scenarios::built",
@@ -199,9 +230,14 @@ pub(super) struct Condition {
 pub(super) fn parts(test: &str) -> impl Iterator<Item = Part> {
     let is_named = |filters: &[&str]| filters.iter().any(|filter| test.starts_with(filter));
     PARTS
-        .into_iter()
+        .iter()
         .filter(move |(_, filters)| is_named(filters))
-        .map(|(part, _)| part)
+        .map(|(part, _)| *part)
+}
+
+/// The parts of all tests, with those that only `--full` needs.
+pub(super) fn all_parts() -> impl Iterator<Item = Part> {
+    PARTS.iter().map(|(part, _)| *part)
 }
 
 /// Fails if a filter of this file names none of the workspace's tests.

@@ -10,8 +10,13 @@ use crate::run;
 use crate::workspace::Workspace;
 
 /// Folders with Go sources.
-const FORMATTED: [&str; 3] = ["builder", "tests/controlplane", "tests/realnode"];
-/// Those that are linted. The control plane and CoreDNS are a few lines around code that takes minutes to check.
+const FORMATTED: [&str; 4] = [
+    "builder",
+    "tests/collector",
+    "tests/controlplane",
+    "tests/realnode",
+];
+/// Those that are linted. The Collector, the control plane and CoreDNS are a few lines around code that takes minutes to check.
 const LINTED: [&str; 2] = ["builder", "tests/realnode/shop"];
 const STATICCHECK: &str = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
 

@@ -72,6 +72,7 @@ fn task(operation: &Operation) -> String {
     match &operation.task {
         Task::Cordon { node } => format!("keeps new pods off node {}", node.name),
         Task::Drain { node } => format!("cordons node {}, and evicts its pods", node.name),
+        Task::ReplaceNode { node } => format!("deletes the machine of node {}", node.name),
         Task::Evict { node, pods } => {
             let pods = pods
                 .iter()

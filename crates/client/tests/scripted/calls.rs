@@ -4,6 +4,7 @@ use crate::members::{Asked, Fault, Trio, dial, settings, until};
 use regraft_client::{Client, Consistency, Error, Range, Session, Settings, Written};
 use regraft_wire::store::v1::PutRequest;
 use regraft_wire::store::v1::change_response::Outcome;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -129,11 +130,10 @@ async fn a_slot_in_doubt_is_not_used_before_it_is_settled() {
         trio.script(member, "put", &[Fault::Works]);
     }
     session.put("other", "2").await.unwrap();
-    let asked = places(&trio.asked("put"));
-    assert_eq!(
-        asked.last().map(|(_, slot, sequence)| (*slot, *sequence)),
-        Some((1, 1))
-    );
+    // An attempt of the first write may arrive late.
+    let asked = places(&trio.asked("put")).into_iter();
+    let asked = BTreeSet::from_iter(asked.map(|(_, slot, sequence)| (slot, sequence)));
+    assert_eq!(asked, [(0, 1), (1, 1)].into());
     assert_eq!(trio.value("k"), Some((b"1".to_vec(), 1)));
     trio.all(Fault::Works);
     until("the slot is settled", || {

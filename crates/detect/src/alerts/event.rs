@@ -24,6 +24,28 @@ const MAX_ALERTS: usize = 64;
 /// Most bytes of an alert's labels as JSON. They fit into one memo.
 const MAX_LABEL_BYTES: usize = 4096;
 const STRUCTURED: &str = "application/cloudevents";
+/// The words for the status of an alert. Vendors do not repeat a firing alert, so theirs get the longest lifetime.
+const STATUSES: &[(&str, Status)] = &[
+    ("firing", Status::Firing(DEFAULT_LIFETIME)),
+    ("resolved", Status::Resolved),
+    // Datadog's `$ALERT_TRANSITION`. A monitor that only warns is below its alert threshold. `Renotify` names no state.
+    ("Triggered", Status::Firing(MAX_LIFETIME)),
+    ("Re-Triggered", Status::Firing(MAX_LIFETIME)),
+    ("Recovered", Status::Resolved),
+    ("Warn", Status::Resolved),
+    ("Re-Warn", Status::Resolved),
+    ("No Data", Status::Unchanged),
+    ("Re-No Data", Status::Unchanged),
+    ("Renotify", Status::Unchanged),
+    // Dynatrace's `{State}`. A merged problem goes on as another problem, which is an alert of its own.
+    ("OPEN", Status::Firing(MAX_LIFETIME)),
+    ("RESOLVED", Status::Resolved),
+    ("MERGED", Status::Resolved),
+    // New Relic's `state`.
+    ("CREATED", Status::Firing(MAX_LIFETIME)),
+    ("ACTIVATED", Status::Firing(MAX_LIFETIME)),
+    ("CLOSED", Status::Resolved),
+];
 
 /// The newest news of one alert. Members replicate it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +59,16 @@ pub struct SentAlert {
     pub at: Timestamp,
     /// When it expires; none if it is resolved.
     pub fires_until: Option<Timestamp>,
+}
+
+/// What an event says of its alert.
+#[derive(Clone, Copy)]
+enum Status {
+    /// It fires for this long, unless the event gives an end.
+    Firing(Seconds),
+    Resolved,
+    /// The event shows neither an outage nor its end.
+    Unchanged,
 }
 
 impl SentAlert {
@@ -104,7 +136,9 @@ pub fn read(
     }
     let at = time(&event, "time")?.map_or(received_at, |at| at.min(received_at));
     let alerts = alerts.iter().filter(|alert| alert["labels"].is_object());
-    alerts.map(|alert| sent(&event, alert, at)).collect()
+    alerts
+        .filter_map(|alert| sent(&event, alert, at).transpose())
+        .collect()
 }
 
 /// An event of any mode in the form of the structured one, with its data decoded.
@@ -131,7 +165,8 @@ fn structured(headers: &BTreeMap<String, String>, body: &[u8]) -> Result<Value, 
     Ok(event)
 }
 
-fn sent(event: &Value, alert: &Value, at: Timestamp) -> Result<SentAlert, String> {
+/// None if the status changes nothing.
+fn sent(event: &Value, alert: &Value, at: Timestamp) -> Result<Option<SentAlert>, String> {
     let labels = BTreeMap::<String, String>::deserialize(&alert["labels"])
         .map_err(|_| "the value of a label is no text; quote it")?;
     let labels = labels.into_iter().map(|(label, value)| {
@@ -151,27 +186,27 @@ fn sent(event: &Value, alert: &Value, at: Timestamp) -> Result<SentAlert, String
     let of_type = event["type"]
         .as_str()
         .and_then(|kind| kind.rsplit('.').next());
-    let fires_until = match alert["status"].as_str().or(of_type) {
-        Some("resolved") => None,
-        Some("firing") => {
+    let word = alert["status"].as_str().or(of_type);
+    let status = STATUSES.iter().find(|(known, _)| Some(*known) == word);
+    let fires_until = match status.map(|(_, status)| *status) {
+        Some(Status::Unchanged) => return Ok(None),
+        Some(Status::Resolved) => None,
+        Some(Status::Firing(lifetime)) => {
             let end = time(event, "expirytime")?.or(time(alert, "endsAt")?);
-            Some(
-                end.unwrap_or(at.plus(DEFAULT_LIFETIME))
-                    .min(at.plus(MAX_LIFETIME)),
-            )
+            Some(end.unwrap_or(at.plus(lifetime)).min(at.plus(MAX_LIFETIME)))
         }
-        _ => {
+        None => {
             return Err(
                 "an alert has no known status; set `status` to `firing` or `resolved`".to_owned(),
             );
         }
     };
-    Ok(SentAlert {
+    Ok(Some(SentAlert {
         labels,
         since: time(alert, "startsAt")?.map_or(at, |since| since.min(at)),
         at,
         fires_until,
-    })
+    }))
 }
 
 /// Long names look like keys, and redaction would untie the alert.

@@ -106,7 +106,8 @@ pub(super) fn some_pod(workload: &ObjectKey) -> String {
 }
 
 /// Whether the controller of a workload gives pods such names.
-pub(super) fn is_pod_of(pod: &str, workload: &ObjectKey) -> bool {
+#[must_use]
+pub fn is_pod_of(pod: &str, workload: &ObjectKey) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let is_generated = |text: &str| text.chars().all(|letter| GENERATED.contains(letter));
     let start = format!("{}-", workload.name);

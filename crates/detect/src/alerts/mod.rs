@@ -20,6 +20,7 @@ mod silence;
 pub use alert::{Alert, Tie};
 pub use alertmanager::{Alertmanager, Answer, Coverage, Reach, WhenUnreachable};
 pub use hold::{Hold, HoldKind, hold};
+pub use labels::is_pod_of;
 pub use matcher::{Matcher, Operator};
 pub use silence::Silence;
 

@@ -21,7 +21,7 @@ mod tests;
 mod usual;
 
 pub use callees::failing_callees;
-pub use new_errors::{NewErrors, Verdict, compare_versions};
+pub use new_errors::{NewErrors, START_UP, Verdict, compare_past, compare_versions};
 pub use sample::{LogPart, LogRead, Sample};
 pub use tail::Tail;
 pub use usual::Activity;

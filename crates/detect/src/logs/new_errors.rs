@@ -6,13 +6,13 @@
 use super::history::{ContainerLog, Errors};
 use super::line::Severity;
 use super::sample::running;
-use super::{FRESH_FOR, Logs, WorkloadLogs};
+use super::{FRESH_FOR, Logs, Tail, WorkloadLogs, template};
 use crate::container::time;
 use crate::view::{Age, WorkloadView, condition, is_ready};
 use regraft_model::{Seconds, Timestamp};
 
 /// A pod may print errors for so long after it became ready, while its connections and caches come up.
-const START_UP: Seconds = Seconds(30);
+pub const START_UP: Seconds = Seconds(30);
 /// Fewest lines in one pod until errors begin, and until they are confirmed.
 const BEGINNING_LINES: u32 = 3;
 const CONFIRMED_LINES: u32 = 8;
@@ -109,6 +109,46 @@ pub fn compare_versions(
         None if is_known => Verdict::Clean,
         None => Verdict::Unknown,
     }
+}
+
+/// The same comparison for the past: one container of an old pod, and that of a new pod. Each tail comes with the time of
+/// its reading, and the new ones in that order. None unless errors are new and confirmed at the last reading.
+#[must_use]
+pub fn compare_past(
+    old: (Tail, Timestamp),
+    new: Vec<(Tail, Timestamp)>,
+    ready_at: Timestamp,
+    confirm_for: Seconds,
+) -> Option<NewErrors> {
+    let history = |tails: Vec<(Tail, Timestamp)>| {
+        let mut log = ContainerLog::default();
+        for (tail, at) in tails {
+            let lines = tail.errors.iter();
+            let templates = lines
+                .map(|line| template(&line.message, |_| None))
+                .collect();
+            log.record(tail, templates, at);
+        }
+        log
+    };
+    let (mut old, log, mut known) = (history(vec![old]), &history(new), WorkloadLogs::default());
+    old.is_old = true;
+    known.containers.insert(Default::default(), old);
+    let newest = Newest {
+        name: "",
+        log,
+        ready_at,
+    };
+    let mut steady = newest.steady_errors(&[], log.read_at).into_iter();
+    let (_, errors) = steady.find(|(template, errors)| {
+        newest.is_new(template, errors, &known) == Some(true)
+            && newest.has_lasted(errors, confirm_for)
+    })?;
+    Some(NewErrors {
+        is_confirmed: true,
+        since: errors.newest().from,
+        lines: errors.newest().lines,
+    })
 }
 
 impl<'a> Newest<'a> {

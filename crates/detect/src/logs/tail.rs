@@ -97,6 +97,14 @@ impl Tail {
             },
         })
     }
+
+    /// Whether a line reports an error.
+    #[must_use]
+    pub fn has_errors(&self) -> bool {
+        self.errors
+            .iter()
+            .any(|line| line.severity == Severity::Error)
+    }
 }
 
 impl LastWords {

@@ -3,7 +3,7 @@
 use super::resources::Resources;
 use crate::container::time;
 use crate::view::condition;
-use regraft_model::node::{MACHINE_DEPLOYMENT, NODE_GROUP, NODE_POOL};
+use regraft_model::node::{MACHINE_DEPLOYMENT, NODE_GROUP, NODE_POOL, machine_of};
 use regraft_model::operation::{Incarnation, cordoned_for, is_unschedulable};
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
@@ -35,6 +35,8 @@ pub(crate) struct Node {
     pub(super) zone: String,
     /// The object that makes nodes like this one.
     pub(super) pool: ObjectKey,
+    /// The object whose deletion replaces it.
+    pub(super) machine: Option<Box<ObjectKey>>,
     pub(super) allocatable: Resources,
     /// `name=value`, one a line: a map would take five times the memory.
     labels: Box<str>,
@@ -175,6 +177,7 @@ impl Node {
                 .unwrap_or_default()
                 .to_owned(),
             pool: pool_of(node),
+            machine: machine_of(node).map(Box::new),
             allocatable: Resources::of(&node.0["status"]["allocatable"]),
             labels: labels.collect(),
             taints: node

@@ -73,6 +73,11 @@ impl NodeAssessor<'_> {
         let mut signal = self.signal(node, SignalClass::NodeNotReady, evidence);
         let why = "Kubernetes moves the pods of a node that is down by itself";
         facts::CORDON_ONLY.set(&mut signal, why.to_owned());
+        if facts::MACHINE.is_in(&signal) {
+            // Its pods are down already, so they need no room elsewhere.
+            facts::NAMESPACES.set(&mut signal, self.namespaces(node));
+            facts::NO_DRAIN.set(&mut signal, self.protection(node));
+        }
         Some(signal)
     }
 
@@ -161,6 +166,7 @@ impl NodeAssessor<'_> {
         }
         facts::INDISPENSABLE.set(&mut signal, self.indispensable(node).map(str::to_owned));
         facts::BUSY.set(&mut signal, self.busy(node));
+        facts::MACHINE.set(&mut signal, node.machine.as_deref().cloned());
         signal
     }
 
@@ -200,28 +206,31 @@ impl NodeAssessor<'_> {
 
     /// Says why the node cannot be drained, and which namespaces a drain would touch.
     fn offer_drain(&self, node: &Node, signal: &mut Signal) {
-        let moving = self
-            .survey
-            .roster
-            .pods_on(node.name())
-            .filter(|(_, pod)| pod.moves);
-        let mut namespaces: Vec<String> = moving.map(|(key, _)| key.namespace.clone()).collect();
-        namespaces.dedup();
-        facts::NAMESPACES.set(signal, namespaces);
-        facts::NO_DRAIN.set(signal, self.no_drain(node));
+        facts::NAMESPACES.set(signal, self.namespaces(node));
+        let no_room = || self.no_room(node, self.moving(node));
+        facts::NO_DRAIN.set(signal, self.protection(node).or_else(no_room));
     }
 
-    fn no_drain(&self, node: &Node) -> Option<String> {
+    fn moving<'p>(&'p self, node: &'p Node) -> impl Iterator<Item = Entry<'p>> {
+        let pods = self.survey.roster.pods_on(node.name());
+        pods.filter(|(_, pod)| pod.moves)
+    }
+
+    fn namespaces(&self, node: &Node) -> Vec<String> {
+        let mut namespaces =
+            Vec::from_iter(self.moving(node).map(|(key, _)| key.namespace.clone()));
+        namespaces.dedup();
+        namespaces
+    }
+
+    fn protection(&self, node: &Node) -> Option<String> {
         if node.is_protected {
             return Some("the node has `karpenter.sh/do-not-disrupt`".to_owned());
         }
-        let roster = self.survey.roster;
-        let moving = || roster.pods_on(node.name()).filter(|(_, pod)| pod.moves);
-        let protected = moving().find_map(|(key, pod)| Some((key, pod.protection?)));
-        match protected {
-            Some((key, why)) => Some(format!("regraft does not evict {key}: {why}")),
-            None => self.no_room(node, moving()),
-        }
+        let (key, why) = self
+            .moving(node)
+            .find_map(|(key, pod)| Some((key, pod.protection?)))?;
+        Some(format!("regraft does not evict {key}: {why}"))
     }
 
     fn no_room<'p>(&self, node: &Node, pods: impl Iterator<Item = Entry<'p>>) -> Option<String> {

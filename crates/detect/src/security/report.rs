@@ -4,6 +4,7 @@
 //! day, they would open an incident for nearly every workload.
 
 use super::{Priority, SecurityEvent, rule_name};
+use regraft_model::admission::is_about_limits;
 use regraft_model::{Object, Timestamp};
 use serde_json::Value;
 
@@ -67,6 +68,15 @@ impl Report {
         }
         report.events.sort_by_key(|event| event.at);
         report
+    }
+
+    /// The kinds and names of the objects that a report finds without limits.
+    pub fn without_limits(object: &Object) -> impl Iterator<Item = (&str, &str)> {
+        let results = object.list("/results").iter();
+        results
+            .filter(|result| result["result"] == "fail" && is_about_limits(result))
+            .flat_map(|result| subjects(object, result))
+            .map(|subject| (text(&subject["kind"]), text(&subject["name"])))
     }
 }
 

@@ -8,6 +8,7 @@ mod belonging;
 mod events;
 mod holding;
 mod matching;
+mod vendors;
 
 use regraft_detect::alerts::{
     Alert, Alertmanager, Answer, Coverage, Matcher, Operator, Silence, Subject, WhenUnreachable,

@@ -41,11 +41,11 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
     if let Verdict::Errors(errors) = verdict
         && !service.watched.contains(&ImpactKind::Errors)
     {
-        let not_before = Timestamp(errors.since.0 - NOTICED_WITHIN.as_millis());
-        service.add_impact(Impact {
-            not_before: Some(not_before).filter(|_| target.state.supports(Feature::Onsets)),
-            ..impact(errors)
-        });
+        let mut impact = impact(errors);
+        impact
+            .not_before
+            .take_if(|_| !target.state.supports(Feature::Onsets));
+        service.add_impact(impact);
     }
     if is_worker(target, service)
         && target.state.supports(Feature::Onsets)
@@ -140,7 +140,7 @@ fn fails_since(target: Target<'_>, service: &ServiceStatus) -> Option<Timestamp>
     Some(earlier.map_or(impact.since, |earlier| earlier.since.min(impact.since)))
 }
 
-fn impact(errors: NewErrors) -> Impact {
+pub(super) fn impact(errors: NewErrors) -> Impact {
     let stage = if errors.is_confirmed {
         ImpactStage::Confirmed
     } else {
@@ -152,6 +152,7 @@ fn impact(errors: NewErrors) -> Impact {
     );
     Impact {
         contrast: Contrast::NewPods,
+        not_before: Some(Timestamp(errors.since.0 - NOTICED_WITHIN.as_millis())),
         ..Impact::new(ImpactKind::ErrorLines, stage, errors.since, evidence)
     }
 }

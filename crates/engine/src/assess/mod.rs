@@ -1,6 +1,7 @@
 //! Judges the health of one target, verifies its revision, and reports its status. It writes to no cluster.
 
 mod alerts;
+mod backends;
 mod calls;
 mod changes;
 mod diagnosis;
@@ -34,13 +35,13 @@ pub(crate) use unsettled::{recovered_since, well_since_for};
 use crate::deployed::{Rollout, SyncResult};
 use crate::experiments::experiments;
 use crate::metrics::reportable_signals;
-use crate::queue::{answer_wait_ms, own_turns};
+use crate::queue::answer_wait_ms;
 use crate::{Feature, Intent, Level, Outbox, Target};
 use nodes::claim;
 use regraft_detect::Dwell;
 use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus, Unsettled};
 use regraft_model::{
-    ApplicationName, Clue, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds,
+    ApplicationName, Clue, Fence, Health, Incident, InvariantId, Mode, ObjectKey, Policy, Seconds,
     SignalClass, SyncReason, Timestamp, Trouble,
 };
 use regraft_state::command::Command;
@@ -57,6 +58,9 @@ const MESSAGE_REFRESH_MS: i64 = 5_000;
 
 /// From so many targets on, the first report of a target waits for its first sync.
 const MANY_TARGETS: usize = 1000;
+
+/// How long a member that starts may take to see a target again, before it reports it as Unknown.
+const FIRST_LOOK: Seconds = Seconds(60);
 
 /// Assesses one target. All of its state can be lost.
 #[derive(Debug, Default)]
@@ -82,6 +86,8 @@ pub(crate) struct Assessor {
     reported_at: Timestamp,
     /// Since when its first report waits.
     unreported_since: Option<Timestamp>,
+    /// Whether this member has known the target's state at all.
+    has_known: bool,
 }
 
 impl Assessor {
@@ -219,6 +225,7 @@ impl Assessor {
         out: &mut Outbox,
     ) {
         self.notice(target, before, status, out);
+        status.lacks_nodes = nodes::lacks_nodes(target);
         status.experiments = experiments(target);
         claim(target, status);
         let intent = Intent::Report(target.key.clone());
@@ -227,7 +234,9 @@ impl Assessor {
             out.proposals.is_pending(target.now, &intent) || !is_equivalent(before, status);
         self.warn_of_leaks(status, out);
         self.page(target, status, out);
-        if self.awaits_first_sync(target, status, out) {
+        if self.awaits_first_sync(target, status, out)
+            || self.keeps_last_status(target, status, out)
+        {
             return;
         }
         if has_changed || self.is_message_stale(target, before, status, out) {
@@ -252,6 +261,46 @@ impl Assessor {
         }
         let since = self.unreported_since.get_or_insert(target.now);
         let due = Timestamp(since.0 + answer_wait_ms(targets));
+        if target.now < due {
+            out.queue.add_at(target.key, due);
+        }
+        target.now < due
+    }
+
+    /// Whether the last report stands while a member that has just started reads Git and the cluster. It does only for a
+    /// target at rest that gates no commit, and that no open incident is about (I7).
+    fn keeps_last_status(
+        &mut self,
+        target: Target<'_>,
+        status: &TargetStatus,
+        out: &mut Outbox,
+    ) -> bool {
+        self.has_known |= status.sync.state != SyncState::Unknown;
+        let is_at_rest = |last: &TargetStatus| {
+            (last.sync.state, last.health) == (SyncState::Synced, Health::Healthy)
+                && last.verified == last.applied
+                && last.operations.is_empty()
+                && last.notices.is_empty()
+                && last.signals.as_ref().is_none_or(Vec::is_empty)
+                && is_well(last)
+        };
+        let name = &target.key.application;
+        let is_about_it = |incident: &Incident| {
+            let mut origins = incident.outages().map(|(_, blame)| &blame.application);
+            incident.is_open() && (incident.application == *name || origins.any(|it| it == name))
+        };
+        let mut configurations = target.sources.effective.values();
+        if self.has_known
+            || !target.reported().is_some_and(is_at_rest)
+            || configurations.any(|effective| effective.gating.contains(name))
+            || target.state.incidents.values().any(is_about_it)
+        {
+            return false;
+        }
+        let due = self
+            .unreported_since
+            .get_or_insert(target.now)
+            .plus(FIRST_LOOK);
         if target.now < due {
             out.queue.add_at(target.key, due);
         }
@@ -286,14 +335,14 @@ impl Assessor {
     ) {
         let is_steady = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
         if is_steady {
-            let followed = &target.state.discovered.applications;
-            let peers = if followed.contains_key(&target.key.application) {
-                followed.len()
-            } else if status.operations.is_empty() {
-                own_turns(target.state)
-            } else {
-                // Operations end by the clock alone.
+            let has_schedules = target
+                .application()
+                .is_some_and(|application| !application.policy.scaling.schedules.is_empty());
+            // Operations and schedules follow the clock alone.
+            let peers = if has_schedules || !status.operations.is_empty() {
                 1
+            } else {
+                target.state.assignments.len()
             };
             out.queue.relax(target.key, target.now, peers);
         }

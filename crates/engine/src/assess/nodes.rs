@@ -1,15 +1,16 @@
 //! The notices about a cluster's nodes, and the claims of other controllers on any target.
 
 use super::notices::known_since;
-use crate::{Feature, Target};
+use crate::{Feature, ObservedCluster, Target};
 use regraft_detect::claims::{self, CLAIMANTS};
 use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
-use regraft_model::boundary::Claim;
+use regraft_model::boundary::{Claim, Duty};
 use regraft_model::finding::TargetStatus;
 use regraft_model::measure::Metric;
 use regraft_model::node::{NODE_POOL, OUTAGE};
 use regraft_model::{
-    Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp, facts,
+    Application, Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass,
+    Timestamp, facts,
 };
 use std::collections::BTreeSet;
 
@@ -20,14 +21,26 @@ const OUTAGE_FOR: Seconds = Seconds(3600);
 /// Most claims in a status, which is replicated.
 const MAX_CLAIMS: usize = 128;
 
-/// The notices about nodes and their capacity that hold now.
-pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
-    let observed = target.observed.filter(|observed| {
+/// Whether the target cannot tell how its nodes are. Without notices, a node that is still down would count as recovered.
+pub(super) fn lacks_nodes(target: Target<'_>) -> bool {
+    let has_duty = |application: &Application| application.policy.duties.contains(&Duty::Nodes);
+    target.state.supports(Feature::Rerouting)
+        && target.application().is_some_and(has_duty)
+        && kept_cluster(target).is_none()
+}
+
+/// The cluster, if the target manages its nodes and sees them.
+fn kept_cluster(target: Target<'_>) -> Option<&ObservedCluster> {
+    target.observed.filter(|observed| {
         observed.keeper.as_ref() == Some(&target.key.application)
             && observed.sees_nodes()
             && observed.pod_cache_gap().is_none()
-    });
-    let (Some(observed), Some(rendered)) = (observed, target.rendered()) else {
+    })
+}
+
+/// The notices about nodes and their capacity that hold now.
+pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
+    let (Some(observed), Some(rendered)) = (kept_cluster(target), target.rendered()) else {
         return Vec::new();
     };
     let named = |(node, victims): (&str, Vec<&str>)| {
@@ -152,6 +165,9 @@ pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
     // Those that bar every repair come first.
     all.sort_by_key(|claim| claim.is_lasting);
     all.truncate(MAX_CLAIMS);
+    for claim in &mut all {
+        claim.bars.retain(|action| target.state.knows(*action));
+    }
     status.claims = all;
 }
 

@@ -4,6 +4,7 @@
 //! cannot judge, or that a person suspended, has none (I7).
 
 use super::Assessor;
+use super::backends::backend_notices;
 use super::diagnosis::page_only;
 use super::nodes::{node_notices, wait_for_metrics};
 use crate::metrics::thrashing;
@@ -88,6 +89,7 @@ fn detected(target: Target<'_>, status: &TargetStatus) -> Vec<Signal> {
     all.extend(security_notices(target));
     all.extend(thrashing(target));
     all.extend(node_notices(target));
+    all.extend(backend_notices(target, status));
     all
 }
 
@@ -121,6 +123,7 @@ fn confirmation_time(class: SignalClass, policy: &Policy) -> Seconds {
         SignalClass::Security | SignalClass::CertificateExpiry | SignalClass::OperationOver => {
             Seconds(0)
         }
+        SignalClass::BackendRecovered => policy.scaling.back_after,
         _ => policy.confirm_for,
     }
 }

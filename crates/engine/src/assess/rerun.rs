@@ -1,13 +1,14 @@
 //! Assesses a cluster's past from its manifests and its raw counts, for a backtest.
 //!
 //! Expected flow: [`Rerun::add`] each application, then [`Rerun::apply`] and [`Rerun::count`] in the order of time.
-//! Guarantees: changes, impacts and suspects come from the code that a member runs. No pod, log, alert or rate takes part.
+//! Guarantees: changes, impacts and suspects come from the code that a member runs. No pod, alert or rate takes part.
 
 use super::changes::{has_wrong_port, record};
 use super::routes::with_earlier;
 use super::traffic::{continue_from, lag};
 use crate::metrics::{Backends, Nearby};
 use regraft_detect::clues::{Scene, Suspect};
+use regraft_detect::logs::NewErrors;
 use regraft_detect::{Census, WorkloadView};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::impact::{
@@ -171,11 +172,24 @@ impl<'a> Rerun<'a> {
         found
     }
 
+    /// Takes the errors that only the new pods of a workload log, and returns the outages with them.
+    pub fn log(&mut self, key: &TargetKey, workload: &ObjectKey, errors: NewErrors) -> Vec<Outage> {
+        if let Some(((policy, _), status)) = self.running.get(key).zip(self.statuses.get_mut(key)) {
+            let mut impact = super::error_lines::impact(errors);
+            continue_from(&mut impact, None, lag(policy, self.interval));
+            let mut services = status.traffic.services.iter_mut();
+            if let Some(service) = services.find(|service| service.workload == *workload) {
+                service.add_impact(impact);
+            }
+        }
+        outages(&self.statuses, std::iter::empty())
+    }
+
     fn compare(&mut self, mut counts: Counts) {
         let (statuses, mut backends) =
             (Vec::from_iter(self.statuses.values()), Backends::default());
         let shared = backends.add_reported(&statuses);
-        backends.rename(&mut counts.series);
+        backends.rename_counts(&mut counts);
         let nearby = Nearby::of(&statuses, self.counters.proxies(), counts.until);
         let mut workloads = BTreeMap::new();
         for (status, (policy, _)) in statuses.iter().zip(self.running.values()) {

@@ -10,7 +10,7 @@ use crate::metrics::workloads;
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::clues::Suspect;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::impact::{Impact, ImpactStage, ServiceStatus};
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::measure::SCRAPES;
 use regraft_model::{Object, ObjectKey, Policy, Ratio, Seconds};
 use regraft_render::{references, selects};
@@ -178,6 +178,10 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
         source(target, service);
     }
     super::error_lines::observe(target, service);
+    service.impact.take_if(|impact| {
+        impact.kind == ImpactKind::LostTraffic
+            && super::backends::is_drained(target, &service.workload)
+    });
     let Some((impact, application)) = service.impact.as_mut().zip(target.application()) else {
         return;
     };

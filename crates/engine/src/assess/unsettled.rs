@@ -7,7 +7,8 @@
 use super::health::{change_of, is_service};
 use crate::Rendered;
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::{Finding, ObjectKey, Plan, Timestamp, TreeId};
+use regraft_model::impact::ImpactKind;
+use regraft_model::{Finding, ObjectKey, Plan, Remedy, Timestamp, TreeId};
 use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -118,9 +119,24 @@ pub(super) fn left_unverified(
 
 /// Since when a target is well enough to verify a repair. Unsettled workloads count only if the repair is about them.
 pub(crate) fn well_since_for(plan: &Plan, status: &TargetStatus) -> Option<Timestamp> {
+    if plan.action.remedy() == Some(Remedy::ShiftTraffic) {
+        return well_since_shift(status);
+    }
     let subject = plan.action.subject().map(|subject| subject.to_string());
     let restored = plan.undoes().restored_inputs.keys().cloned();
     well_since_with(&restored.chain(subject).collect(), status)
+}
+
+/// The drained backend goes on failing, so only newer failures count. The other backends may break under its requests.
+fn well_since_shift(status: &TargetStatus) -> Option<Timestamp> {
+    let applied_at = status.applied.as_ref()?.at;
+    let services = status.traffic.services.iter();
+    let impacts = services
+        .filter_map(|service| service.impact.as_ref())
+        .filter(|impact| matches!(impact.kind, ImpactKind::Errors | ImpactKind::Latency));
+    let troubles = status.troubles.values().map(|trouble| trouble.since);
+    let mut onsets = troubles.chain(impacts.map(|impact| impact.since));
+    (status.is_seen() && onsets.all(|since| since <= applied_at)).then_some(applied_at)
 }
 
 /// Since when the failures of an incident are over in a target. A workload that never ran well does not keep the others' open.

@@ -84,22 +84,22 @@ impl Sources {
         self.unreadable_files.is_empty() && self.tracked.values().all(is_read)
     }
 
-    /// The application's tree at the recorded head, when that is read.
+    /// The application's tree at the recorded head, when that is read and the application is built.
     pub(crate) fn head_tree(
         &self,
         state: &MemberState,
         application: &Application,
     ) -> Option<TreeId> {
-        self.read_head(state, &application.repository)?
+        self.at_head(state, &application.repository)?
             .tree(application)
             .cloned()
     }
 
-    /// Whether the build of an application has not ended, although others of its revision have.
-    pub(crate) fn is_building(&self, name: &ApplicationName) -> bool {
+    /// Whether the build of an application has not ended, and is not slow yet.
+    pub(crate) fn awaits_quick_build(&self, name: &ApplicationName) -> bool {
         let tracked = |application: &Application| self.tracked.get(&application.repository);
         let tracked = self.application(name).and_then(tracked);
-        tracked.is_some_and(|tracked| tracked.is_building(name))
+        tracked.is_some_and(|tracked| tracked.slow_at.is_some() && tracked.is_building(name))
     }
 
     /// The repositories that configure an application. More than one is an error that needs a person.

@@ -3,6 +3,7 @@
 use super::Sources;
 use super::renderings::Claimed;
 use super::source::{Rendered, TrackedBranch};
+use crate::queue::answer_wait_ms;
 use crate::{Bug, Effect, MemberState, Outbox, READ_RETRY_MS, REQUEST_TIMEOUT_MS};
 use regraft_model::git::{ReadError, Snapshot};
 use regraft_model::{
@@ -13,6 +14,9 @@ use std::collections::BTreeSet;
 
 /// Pause before unreadable files of another member's application are read again.
 const NEIGHBOUR_RETRY_MS: i64 = 60_000;
+
+/// A build shows in the status after this time. In a large fleet, it may wait for many quick ones first.
+const SLOW_BUILD_MS: i64 = 2_000;
 
 /// Most reads of applications that are under way. The edge queues 1,024 requests for a repository, and refuses more.
 const MAX_READS: usize = 768;
@@ -32,9 +36,16 @@ impl Sources {
             let Some(head) = head.filter(|head| !head.restored) else {
                 continue;
             };
-            if self.read_head(state, repository).is_none()
-                && out.may_request(now, format!("load/{repository}"))
-            {
+            // A new head does not wait for the slow builds of an older one.
+            let is_overtaking = self.tracked.get(repository).is_some_and(|tracked| {
+                !tracked.is_whole() && tracked.revision().is_some_and(|old| *old != head.revision)
+            });
+            let request = if is_overtaking {
+                format!("load/{repository}/{}", head.revision)
+            } else {
+                format!("load/{repository}")
+            };
+            if self.read_head(state, repository).is_none() && out.may_request(now, request) {
                 let recorded = state.configurations.get(repository);
                 let recorded =
                     recorded.map(|recorded| recorded.fleet.applications.values().cloned());
@@ -62,6 +73,13 @@ impl Sources {
         self.reading
             .retain(|name| out.in_flight.contains_key(&format!("read/{name}")));
         self.follow_heads(state, now, out);
+        for tracked in self.tracked.values_mut() {
+            if tracked.slow_at.take_if(|at| *at <= now).is_some() {
+                for name in tracked.snapshot.iter().flat_map(|it| &it.unbuilt) {
+                    out.queue.add_application(state, name);
+                }
+            }
+        }
 
         let mine = BTreeSet::from_iter(state.my_targets().map(|target| &target.application));
         let effective = &self.effective;
@@ -161,7 +179,7 @@ impl Sources {
             .filter(|tracked| tracked.is_whole())
     }
 
-    /// The same while builds still run. Repairs and deletions do not use it: they depend on other applications.
+    /// The same while builds still run. Deletions do not use it: an object may have moved to another application.
     pub(crate) fn at_head(
         &self,
         state: &MemberState,
@@ -285,6 +303,11 @@ impl Sources {
                     out.in_flight
                         .insert(request, Timestamp(now.0 + REQUEST_TIMEOUT_MS));
                 }
+                if tracked.revision() != Some(revision) {
+                    let pause_ms = SLOW_BUILD_MS.max(3 * answer_wait_ms(state.assignments.len()));
+                    tracked.slow_at.get_or_insert(Timestamp(now.0 + pause_ms));
+                }
+                tracked.slow_at.take_if(|_| snapshot.unbuilt.is_empty());
                 let was_valid = tracked.is_valid();
                 tracked.take(repository, snapshot);
                 if was_valid && tracked.is_valid() {

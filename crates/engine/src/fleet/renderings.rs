@@ -24,7 +24,8 @@ pub(crate) struct Renderings {
     /// Of applications that only other members work on.
     elsewhere: BTreeMap<ApplicationName, Claimed>,
     /// The applications that declare each object. Its events concern them, whatever its live labels say.
-    declared_by: BTreeMap<ObjectKey, BTreeSet<ApplicationName>>,
+    /// The names are sorted. Most objects have one, and a set would reserve room for eleven.
+    declared_by: BTreeMap<ObjectKey, Vec<ApplicationName>>,
     /// Applications of other members that cannot be read: at which revision, and why.
     pub(crate) failed: BTreeMap<ApplicationName, (Revision, String)>,
     /// Uses since the last sweep.
@@ -230,10 +231,11 @@ impl Renderings {
 
     fn index(&mut self, name: &ApplicationName, keys: impl Iterator<Item = ObjectKey>) {
         for key in keys {
-            self.declared_by
-                .entry(key)
-                .or_default()
-                .insert(name.clone());
+            let names = self.declared_by.entry(key).or_default();
+            if let Err(place) = names.binary_search(name) {
+                names.reserve_exact(1);
+                names.insert(place, name.clone());
+            }
         }
     }
 
@@ -249,7 +251,7 @@ impl Renderings {
             let Some(names) = self.declared_by.get_mut(&key) else {
                 continue;
             };
-            names.remove(name);
+            names.retain(|other| other != name);
             if names.is_empty() {
                 self.declared_by.remove(&key);
             }

@@ -27,6 +27,8 @@ const MAX_UNSET_NAMED: usize = 10;
 pub(crate) struct TrackedBranch {
     /// The snapshot of the newest revision that could be read.
     pub(crate) snapshot: Option<Snapshot>,
+    /// When the builds that the snapshot lacks become slow; none once they are.
+    pub(crate) slow_at: Option<Timestamp>,
     /// Its parsed configuration, valid or not.
     pub(crate) parsed: Arc<Fleet>,
     /// The problems of its configuration.
@@ -114,11 +116,18 @@ impl TrackedBranch {
             kept: BTreeMap::new(),
             stopped: self.stop_of_healing(),
             rules: Rules::default(),
+            gating: BTreeSet::new(),
         };
         if let (false, Some(recorded)) = (self.is_valid() && self.snapshot.is_some(), recorded) {
             self.keep_valid(&mut effective, &recorded.fleet);
         }
         effective.rules = Rules::new(effective.fleet.health_checks.values().cloned());
+        for (name, application) in &effective.fleet.applications {
+            let order = &application.order;
+            let dependencies = order.depends_on.iter().map(|dependency| &dependency.name);
+            let staged = (!order.partitions.is_empty()).then_some(name);
+            effective.gating.extend(dependencies.chain(staged).cloned());
+        }
         effective
     }
 
@@ -187,6 +196,8 @@ pub(crate) struct Effective {
     pub(crate) stopped: Option<String>,
     /// Its health rules.
     pub(crate) rules: Rules,
+    /// The applications whose statuses let commits pass: dependencies, and those with a staged rollout.
+    pub(crate) gating: BTreeSet<ApplicationName>,
 }
 
 /// An application's files, rendered.

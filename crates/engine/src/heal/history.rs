@@ -20,11 +20,14 @@ pub(super) struct HistoryReader {
 }
 
 impl Remediation {
-    /// The history from a revision up to the head, once the head is read.
+    /// The history from a revision up to the head, once the head is read and the application is built.
     pub(super) fn history_since(&mut self, step: &mut Step<'_>, from: Revision) -> Option<History> {
         let (now, incident) = (step.now, step.incident);
         let to = step.head()?;
-        step.sources.read_head(step.state, &incident.repository)?;
+        let tracked = step.sources.at_head(step.state, &incident.repository)?;
+        if tracked.is_building(&incident.application) {
+            return None;
+        }
         if let Some(history) = &self.reader.history
             && history.from == from
             && history.to == to

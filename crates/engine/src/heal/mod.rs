@@ -70,6 +70,8 @@ pub(crate) struct Healer {
     remediations: BTreeMap<IncidentId, Remediation>,
     author_searches: BTreeMap<regraft_model::PlanId, bots::AuthorSearch>,
     alertmanagers: Vec<Alertmanager>,
+    /// When a policy report may next open an incident.
+    next_reported_at: Timestamp,
 }
 
 /// The executor's in-memory state for one incident. Losing it is safe.

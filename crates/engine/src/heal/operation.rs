@@ -125,7 +125,7 @@ impl Remediation {
         let name = operation_of(plan)?;
         match step
             .sources
-            .read_head(step.state, &plan.repository)?
+            .at_head(step.state, &plan.repository)?
             .operation(name)
         {
             InGit::Yes(operation) => step.verify_operation(plan, operation),
@@ -235,7 +235,7 @@ impl Step<'_> {
 pub(super) fn is_at_head(state: &MemberState, sources: &Sources, plan: &Plan) -> Option<bool> {
     let adds = plan.action.operation().is_some();
     match sources
-        .read_head(state, &plan.repository)?
+        .at_head(state, &plan.repository)?
         .operation(operation_of(plan)?)
     {
         InGit::Yes(_) => Some(adds),

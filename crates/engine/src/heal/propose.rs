@@ -81,6 +81,9 @@ impl Remediation {
             return step.report(wait.way_out("approve or veto the repair"), vec![]);
         }
         if !incident.is_approved() && !incident.has_timed_out() {
+            if let Some(escalation) = step.further_node(plan) {
+                return Some(escalation);
+            }
             return self.reconsider(step, plan);
         }
         let history = self.history(step)?;

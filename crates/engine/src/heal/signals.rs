@@ -3,16 +3,22 @@
 use super::{Healer, Remediation, Step, end};
 use crate::deployed::{DeployPhase, Deployed};
 use crate::{Facts, Intent, MemberState, Outbox};
+use regraft_model::boundary::Duty;
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
-    Class, ClusterName, Incident, Revision, Seconds, Signal, SignalClass, TargetKey, Timestamp,
+    Class, ClusterName, Incident, Plan, Revision, Seconds, Signal, SignalClass, TargetKey,
+    Timestamp,
 };
 use regraft_remedy::{before_leak, bottleneck, is_due};
 use regraft_state::command::{Command, Fault, Transition};
 
 /// How long a schedule or a forecast waits for the files of an application that regraft has just found.
 const FIRST_READING: Seconds = Seconds(120);
+/// Most open proposals of limits before a policy report gets another: a cluster may have hundreds of such reports.
+const MAX_REPORTED: usize = 10;
+/// The time between two of them, in which the state learns of the first.
+const REPORTED_PAUSE: Seconds = Seconds(10);
 
 impl Healer {
     /// Opens or joins an incident for each class of signals in a target's status.
@@ -69,6 +75,11 @@ impl Healer {
             {
                 continue;
             }
+            let is_reported = class == SignalClass::MissingResources
+                && !application.policy.duties.contains(&Duty::Resources);
+            if is_reported && !self.take_turn_of_report(facts) {
+                continue;
+            }
             let mut fault = Fault {
                 application: name.clone(),
                 repository: application.repository.clone(),
@@ -87,6 +98,17 @@ impl Healer {
             let command = Command::OpenIncident(fault);
             out.propose(facts.now, Intent::Open(status.key.clone()), command);
         }
+    }
+
+    fn take_turn_of_report(&mut self, facts: Facts<'_>) -> bool {
+        let class = Class::Signal(SignalClass::MissingResources);
+        let all = facts.state.incidents.values();
+        let open = all.filter(|incident| incident.is_open() && incident.class == class);
+        let is_free = facts.now >= self.next_reported_at && open.count() < MAX_REPORTED;
+        if is_free {
+            self.next_reported_at = facts.now.plus(REPORTED_PAUSE);
+        }
+        is_free
     }
 }
 
@@ -141,6 +163,22 @@ impl Remediation {
 }
 
 impl Step<'_> {
+    /// Withdraws the proposal for one node once another fails too. The open incident would hide that one until the review.
+    pub(super) fn further_node(&self, plan: &Plan) -> Option<Transition> {
+        let operation = plan.action.operation()?;
+        let (own, cluster) = (operation.task.node()?, operation.clusters.first()?);
+        let class = self.incident.class.signal()?;
+        let known = self.incident.signals.get(cluster)?;
+        let is_new = |signal: &&Signal| known.iter().all(|known| known.node != signal.node);
+        let further = self.status_in(cluster)?.signals_of(class)?.find(is_new)?;
+        let message = format!(
+            "node {} in {cluster} fails too, so regraft withdraws its proposal for node {}; a new incident has both",
+            further.node.as_ref()?.name,
+            own.name
+        );
+        Some(end(OutcomeKind::Escalated, message, vec![]))
+    }
+
     /// Whether a workload of an incident has a load test that a person announced.
     fn has_load_test(&self) -> bool {
         let mut signals = self.incident.signals.iter();
@@ -175,17 +213,21 @@ fn is_being_reverted(state: &MemberState, cluster: &ClusterName, signal: &Signal
 }
 
 /// Whether a signal asks for fewer pods while another cluster is suspended, or still needs those of this workload: all share the
-/// replica count. If a cluster has no metrics, the guards wait and then escalate.
+/// replica count, and the weights of a route. If a cluster has no metrics, the guards wait and then escalate.
 fn is_needed_elsewhere(state: &MemberState, status: &TargetStatus, signal: &Signal) -> bool {
     let agrees = |other: &Signal| other.workload == signal.workload && other.says(signal.class);
     let all = state
         .assignments_of(&status.key.application)
         .map(|assignment| &assignment.target);
     let mut others = all.filter(|target| **target != status.key);
-    signal.class.is_over()
+    (signal.class.is_over() || signal.class == SignalClass::BackendRecovered)
         && others.any(|target| {
             state.statuses.get(target).is_none_or(|reported| {
-                let signals = reported.signals.as_ref();
+                let signals = if signal.class.is_measured() {
+                    reported.signals.as_ref()
+                } else {
+                    Some(&reported.notices)
+                };
                 Deployed::of(reported).phase == DeployPhase::Suspended
                     || signals.is_some_and(|signals| !signals.iter().any(agrees))
             })
@@ -213,7 +255,11 @@ fn is_known(
     let is_reported = |signal: &Signal| {
         may_be_reported
             && ended.iter().any(|incident| {
-                incident.repository == *repository && was_escalated(incident, signal)
+                incident.repository == *repository
+                    && was_escalated(incident, signal)
+                    && !ended
+                        .iter()
+                        .any(|later| was_retried(incident, later, signal))
             })
     };
     open.iter().any(covers_cluster) || signals.iter().all(is_reported)
@@ -271,4 +317,12 @@ fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
     is_escalated
         && (is_permanent || signal.since <= ended.ended_at.unwrap_or_default())
         && planned.is_none_or(|plan| plan.action.answers(signal))
+}
+
+/// Whether a later incident has committed a repair for an escalated signal. The next step of the ladder may then follow.
+fn was_retried(escalated: &Incident, later: &Incident, signal: &Signal) -> bool {
+    let plan = later.plan.as_ref().filter(|_| later.committed.is_some());
+    later.id != escalated.id
+        && Some(later.opened_at) >= escalated.ended_at
+        && plan.is_some_and(|plan| plan.action.answers(signal))
 }

@@ -38,7 +38,7 @@ impl Remediation {
             .get(&step.incident.repository)?
             .snapshot
             .as_ref()?;
-        (!snapshot.built.is_empty()).then_some(&NONE_YET)
+        (!snapshot.built.is_empty() || !snapshot.unbuilt.is_empty()).then_some(&NONE_YET)
     }
 
     /// Requests one trial build at a time.
@@ -71,9 +71,11 @@ impl Remediation {
             .applications
             .values()
             .filter(|other| other.name != application.name);
+        let snapshot = &step.sources.tracked.get(&incident.repository)?.snapshot;
         let request = TrialRequest {
             application: application.clone(),
             others: others.cloned().collect(),
+            unbuilt: snapshot.as_ref()?.unbuilt.clone(),
             parent,
             edits,
         };

@@ -10,11 +10,11 @@ use regraft_signals::monitor::OwnReading;
 use regraft_signals::rank;
 use std::collections::BTreeSet;
 
-/// Most custom metrics that a page names. More would add nothing.
+/// Most metrics that a page names. More would add nothing.
 const NAMED_MAX: usize = 3;
 
 impl Metrics {
-    /// The likeliest cause and the harmful custom metrics, in this member's clusters.
+    /// The likeliest cause, the harmful custom metrics, and troubled disks and networks, in this member's clusters.
     pub(crate) fn explain(
         &self,
         state: &MemberState,
@@ -36,8 +36,16 @@ impl Metrics {
             let patience = sources.patience(cluster);
             let own = measured.map(|measured| measured.monitor.own(workload, now, patience));
             let own = own.into_iter().flatten().filter(|reading| reading.hurts);
-            own.map(|reading| describe(cluster, workload, &reading))
-                .collect::<Vec<_>>()
+            let io =
+                measured.map(|measured| measured.monitor.io_anomalies(workload, now, patience));
+            let io = io.into_iter().flatten().map(|anomaly| {
+                let name = workload.qualified_name();
+                format!("{name} in {cluster}: {}", anomaly.evidence)
+            });
+            Vec::from_iter(
+                own.map(|reading| describe(cluster, workload, &reading))
+                    .chain(io),
+            )
         });
         let cause = self.cause(state, incident).into_iter();
         cause.chain(harmful.take(NAMED_MAX)).collect()

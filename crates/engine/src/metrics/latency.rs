@@ -5,11 +5,12 @@
 
 use super::breaker;
 use super::strain::{WorkloadContext, running};
-use regraft_model::measure::SCRAPES;
+use regraft_model::measure::{Metric, SCRAPES};
 use regraft_model::{Cause, Clue, Object, Observation, Seconds, Signal, SignalClass, Timestamp};
 use regraft_remedy::{Graph, Slow};
 use regraft_signals::metrics::figure;
-use regraft_signals::monitor::Slowness;
+use regraft_signals::monitor::{IoAnomaly, Slowness};
+use std::collections::BTreeSet;
 
 /// Multiples of the baseline from which a figure is higher, and much higher.
 const HIGHER: f32 = 1.2;
@@ -76,6 +77,8 @@ pub(super) fn signal(context: &WorkloadContext<'_>) -> Option<Signal> {
         clues.extend(process_clues(slow, &split));
         breaker::describe(context, slow, &mut signal);
     }
+    clues.extend(io_clues(context, &split));
+    clues.truncate(Clue::MAX_EACH);
     let busier = (now.requests_each / baseline.requests_each).max(now.cpu_each / baseline.cpu_each);
     context.ask_for_pods(&mut signal, busier.max(MORE_PODS.0).min(MORE_PODS.1).into());
     Some(Signal { clues, ..signal })
@@ -210,6 +213,28 @@ fn process_clues(slow: &Slowness, split: &PodsByLatency<'_>) -> Vec<Clue> {
         }
     }
     clues
+}
+
+/// Disks and the network. The node is named if all slow pods share one.
+fn io_clues(context: &WorkloadContext<'_>, split: &PodsByLatency<'_>) -> Vec<Clue> {
+    let nodes = BTreeSet::from_iter(split.slow.iter().map(|pod| pod.text("/spec/nodeName")));
+    let node = nodes.first().copied().filter(|_| nodes.len() == 1);
+    let (monitor, patience) = (&context.measured.monitor, context.target.patience());
+    let (mut clues, mut is_held_up) = (Vec::new(), false);
+    for IoAnomaly { metric, evidence } in monitor.io_anomalies(context.key, context.now, patience) {
+        let (observation, cause) = match metric {
+            Metric::DiskIo => (Observation::BusyDisk, Cause::Volume),
+            Metric::DiskPressure => (Observation::WaitsForDisk, Cause::Volume),
+            Metric::NodeDiskIo => (Observation::BusyDisk, Cause::Node),
+            Metric::NodeDiskPressure => (Observation::WaitsForDisk, Cause::Node),
+            _ => (Observation::LosesPackets, Cause::Node),
+        };
+        is_held_up |= observation != Observation::BusyDisk;
+        let subject = node.filter(|_| cause == Cause::Node);
+        clues.push(observation.clue(cause, subject.unwrap_or_default(), evidence));
+    }
+    let doubt = is_held_up.then(|| Observation::MayBeDiskOrNetwork.about(Cause::Process));
+    doubt.into_iter().chain(clues).collect()
 }
 
 fn most_throttled(context: &WorkloadContext<'_>) -> Option<String> {

@@ -57,6 +57,8 @@ pub(crate) struct Measured {
     pub(crate) calls: Calls,
     pub(crate) counters: regraft_signals::monitor::Counters,
     pub(crate) nearby: Nearby,
+    /// The names in traces at the last reading of rates. Counts come too often to search the manifests again.
+    pub(crate) aliases: Backends,
     /// The workloads and Services that measured requests pass through.
     pub(crate) reached: BTreeSet<String>,
     /// The Services that a caller or a route names.

@@ -1,9 +1,11 @@
 //! Requests and a memory limit for a container that has none, from its usage.
 
 use super::strain::WorkloadContext;
-use crate::Rendered;
+use crate::{ObservedCluster, Rendered};
 use regraft_model::boundary::Duty;
-use regraft_model::{Cause, Object, Observation, Seconds, Signal, SignalClass, facts, quantity};
+use regraft_model::{
+    Cause, Object, ObjectKey, Observation, Seconds, Signal, SignalClass, facts, quantity,
+};
 use regraft_signals::monitor::Usage;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -16,12 +18,14 @@ const LIMIT_TIMES: f64 = 2.0;
 const CPU_STEP: f64 = 10.0;
 const MEMORY_STEP: f64 = 16.0;
 
-pub(super) fn are_wanted(rendered: &Rendered) -> bool {
-    rendered
-        .application
-        .policy
-        .duties
-        .contains(&Duty::Resources)
+/// The duty asks for them, or a policy of the cluster does.
+pub(super) fn are_wanted(
+    rendered: &Rendered,
+    observed: &ObservedCluster,
+    workload: &ObjectKey,
+) -> bool {
+    let duties = &rendered.application.policy.duties;
+    duties.contains(&Duty::Resources) || observed.is_reported_without_limits(workload)
 }
 
 /// Usage is known for whole pods, so only a workload with one container gets a signal. Its facts are the missing values. The
@@ -31,7 +35,7 @@ pub(super) fn signal(
     open: Option<&Signal>,
     patience: Seconds,
 ) -> Option<Signal> {
-    if !are_wanted(context.rendered) || !context.strain.is_measured {
+    if !are_wanted(context.rendered, context.observed, context.key) || !context.strain.is_measured {
         return None;
     }
     let [container] = context.view.workload.pod_list("containers") else {

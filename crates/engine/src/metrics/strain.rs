@@ -82,7 +82,10 @@ fn context<'a>(
 ) -> Option<WorkloadContext<'a>> {
     let (measured, observed) = (target.measured?, target.observed?);
     let strain = measured.monitor.strain(key, target.now, target.patience());
-    if strain.slowness.is_none() && strain.fullness.is_none() && !resources::are_wanted(rendered) {
+    if strain.slowness.is_none()
+        && strain.fullness.is_none()
+        && !resources::are_wanted(rendered, observed, key)
+    {
         return None;
     }
     Some(WorkloadContext {

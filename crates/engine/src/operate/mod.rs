@@ -122,8 +122,7 @@ fn is_for(target: Target<'_>, operation: &Operation) -> bool {
     operation.application == target.key.application
         && operation.clusters.contains(&target.key.cluster)
         && !target.is_retiring()
-        && (!matches!(operation.task, regraft_model::operation::Task::Run { .. })
-            || target.state.supports(Feature::OnCall))
+        && target.state.knows(operation.task.remedy())
 }
 
 fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InGit<'t> {

@@ -1,13 +1,14 @@
-//! Cordons and drains.
+//! Cordons, drains and replacements.
 //!
 //! Guarantees: an operation cordons its node once. The marks on the node remember that, so a person's `kubectl uncordon` holds
 //! even after the state was restored from a backup. One drain at a time evicts in a cluster.
 
-use super::context::{OperationContext, Work};
+use super::context::{OperationContext, Work, has_condition, is_terminating};
 use super::evict;
 use regraft_model::apply::Act;
+use regraft_model::node::machine_of;
 use regraft_model::operation::{CORDONED_AT, Incarnation, Progress, Stage, Task, cordoned_for};
-use regraft_model::{Seconds, TargetKey, Timestamp};
+use regraft_model::{Seconds, SignalClass, TargetKey, Timestamp};
 
 /// How long the watch of pods may lag behind the watch of nodes. A pod may have reached the node just before its cordon.
 const POD_WATCH_LAG: Seconds = Seconds(2);
@@ -42,6 +43,38 @@ pub(super) fn work(context: &OperationContext<'_>, node: &Incarnation) -> Work {
             Work::InProgress(Vec::new(), format!("regraft drains node {name}"))
         }
         work => work,
+    }
+}
+
+/// Deletes the machine of a node, and waits until the node is gone.
+pub(super) fn replace(context: &OperationContext<'_>, node: &Incarnation) -> Work {
+    let (site, name) = (context.site, &node.name);
+    let Some(live) = site.live(node) else {
+        return Work::Done(format!("node {name} is gone"));
+    };
+    let waits = format!("the machine of node {name} is being deleted");
+    let Some(machine) = machine_of(live) else {
+        return Work::Failed(format!(
+            "neither Karpenter nor a MachineSet of Cluster API would replace node {name}"
+        ));
+    };
+    let act = Act::Replace {
+        node: node.clone(),
+        machine,
+    };
+    let is_deleted = site.runner.result(&context.operation().name, &act) == Some(Ok(()));
+    let class = site
+        .origin(context.operation())
+        .and_then(|(incident, _)| incident.class.signal());
+    if is_deleted || is_terminating(live) {
+        Work::InProgress(Vec::new(), waits)
+    } else if class == Some(SignalClass::NodeNotReady) && has_condition(live, "Ready") {
+        // The review may have taken hours (I7).
+        Work::Failed(format!(
+            "node {name} is ready again; regraft leaves it alone"
+        ))
+    } else {
+        Work::InProgress(vec![act], waits)
     }
 }
 

@@ -188,6 +188,7 @@ fn work(context: &OperationContext<'_>) -> (Progress, Vec<Act>) {
     let work = match (site.cache_gap(operation), &operation.task) {
         (Some(gap), _) => Work::InProgress(Vec::new(), gap.message),
         (_, Task::Cordon { node } | Task::Drain { node }) => node::work(context, node),
+        (_, Task::ReplaceNode { node }) => node::replace(context, node),
         (_, Task::Evict { node, pods }) => evict::named(context, node, pods),
         (_, Task::ReplacePod { workload, pod }) => surge::work(context, workload, pod),
         (_, Task::BreakCircuit { object, .. } | Task::Isolate { object, .. }) => {
@@ -303,7 +304,7 @@ fn leftovers(context: &OperationContext<'_>) -> Vec<Act> {
 fn undo_act(context: &OperationContext<'_>) -> Option<Act> {
     match &context.operation().task {
         Task::Cordon { node } | Task::Drain { node } => Some(Act::Uncordon(node.clone())),
-        Task::Evict { .. } => None,
+        Task::Evict { .. } | Task::ReplaceNode { .. } => None,
         Task::ReplacePod { workload, pod } => Some(surge::undo_act(context, workload, pod)),
         Task::BreakCircuit { object, .. }
         | Task::Isolate { object, .. }
@@ -318,7 +319,7 @@ pub(super) fn is_in_effect(context: &OperationContext<'_>) -> bool {
             .site
             .live(node)
             .is_some_and(|live| context.has_marked(live)),
-        Task::Evict { .. } => false,
+        Task::Evict { .. } | Task::ReplaceNode { .. } => false,
         Task::ReplacePod { pod, .. } => surge::released(context, pod).is_some(),
         Task::BreakCircuit { object, .. }
         | Task::Isolate { object, .. }

@@ -46,7 +46,7 @@ impl Engine {
             .state
             .my_targets()
             .filter(|target| is_untouched(target) != Some(true))
-            .filter(|target| !self.sources.is_building(&target.application));
+            .filter(|target| !self.sources.awaits_quick_build(&target.application));
         let affected: Vec<TargetKey> = affected.cloned().collect();
         self.out.queue.targets.extend(affected);
         self.out.queue.resync = true;

@@ -118,6 +118,9 @@ impl Engine {
             }
             self.tidy(cluster);
         }
+        if let Some(measured) = self.metrics.measured.get_mut(cluster) {
+            measured.aliases = backends.aliases();
+        }
         backends.add_reported(&Vec::from_iter(self.state.statuses_in(cluster)));
         backends.rename(series);
     }
@@ -133,11 +136,14 @@ impl Engine {
             return;
         }
         let statuses = Vec::from_iter(self.state.statuses_in(cluster));
-        let mut backends = Backends::default();
+        let known = self.metrics.measured.get(cluster);
+        let mut backends = known
+            .map(|measured| measured.aliases.clone())
+            .unwrap_or_default();
         let shared = backends.add_reported(if all.is_empty() { &[] } else { &statuses });
         for counts in &mut all {
             name_after_workloads(self.facts(now), cluster, &mut counts.series);
-            backends.rename(&mut counts.series);
+            backends.rename_counts(counts);
         }
         let Some(measured) = self.metrics.of_source(cluster, spec) else {
             return;

@@ -8,7 +8,7 @@ mod replicated;
 
 use crate::assess::has_news;
 use crate::event::Event;
-use crate::queue::{own_turns, round_ms};
+use crate::queue::round_ms;
 use crate::{Engine, Feature};
 use regraft_model::Timestamp;
 
@@ -216,9 +216,7 @@ impl Engine {
         let period_ms = if is_wanted && delay_ms == 0 {
             0
         } else if !is_wanted && self.is_idle(now) {
-            let followed = self.state.discovered.applications.len();
-            let turns = followed.max(own_turns(&self.state));
-            RESYNC_IDLE_MS.max(round_ms(turns) / RESYNCS_A_ROUND)
+            RESYNC_IDLE_MS.max(round_ms(self.state.assignments.len()) / RESYNCS_A_ROUND)
         } else {
             RESYNC_BUSY_MS.max(DELAYS_A_BUSY_PERIOD * delay_ms)
         };

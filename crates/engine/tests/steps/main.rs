@@ -6,6 +6,7 @@
 
 mod ahead;
 mod answers;
+mod backends;
 mod baselines;
 mod blame;
 mod bots;

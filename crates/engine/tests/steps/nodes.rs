@@ -7,7 +7,7 @@ use regraft_engine::Moment;
 use regraft_model::apply::{ClusterEvent, KindVersion};
 use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
-use regraft_model::{Cause, Guard};
+use regraft_model::{Cause, Guard, SignalClass};
 use serde_json::{Value, json};
 
 const MEMORY: &str = "MemoryPressure";
@@ -102,6 +102,12 @@ fn a_gap_in_the_watch_pages_again_only_if_the_node_was_well_in_between() {
         let (kind, reason) = (KindVersion::new("v1", "Node"), "timed out".to_owned());
         world.cluster_event(ClusterEvent::Unseen { kind, reason });
         world.wait(5);
+        assert!(
+            world
+                .status()
+                .signals_of(SignalClass::NodePressure)
+                .is_none()
+        );
         if was_well {
             world.see(world.ailing("n1", MEMORY, "True"));
         }

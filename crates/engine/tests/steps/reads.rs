@@ -1,5 +1,6 @@
 //! A member reads very many applications in portions, and applies each one without waiting for the builds of the others.
 
+use crate::scenarios::services::{Services, server};
 use crate::world::git::{FLEET, tree};
 use crate::world::objects::{config_map, gone};
 use crate::world::{
@@ -95,8 +96,10 @@ fn an_application_that_is_being_built_is_neither_read_nor_missing() {
     let mut world = before_the_load();
     let mut effects = load_second(&mut world, &["web"]);
     effects.extend(world.cluster_event(gone("v1", "ConfigMap", config_map())));
-    effects.extend(world.wait(5));
+    effects.extend(world.wait(1));
     assert_eq!(world.status().sync.reason, "Synced");
+    effects.extend(world.wait(3));
+    assert_contains(&world.status().sync.message, "it is being built");
     effects.extend(world.wait(60));
     assert!(!reads(&effects).contains(&"web".into()));
     assert!(!is_applying(&effects));
@@ -195,4 +198,32 @@ fn reads_fit_the_queue_of_the_edge_and_unreadable_applications_starve_no_other()
     }
     effects.extend(world.wait(1));
     assert_eq!(first.union(&reads(&effects)).count(), APPLICATIONS);
+}
+
+#[test]
+fn a_new_head_is_requested_once_while_an_older_one_is_being_built() {
+    let (mut world, third) = (before_the_load(), "3".repeat(40));
+    // Only the answer to a poll moves the head.
+    world.wait(70);
+    load_second(&mut world, &["web"]);
+    let mut effects = world.fetched(&third, Relation::Descends);
+    effects.extend(world.wait(3));
+    let loads = effects.iter().filter_map(|effect| match effect {
+        Effect::Load { revision, .. } => Some(&revision.0),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(loads), [&third]);
+}
+
+#[test]
+fn a_repair_goes_on_while_another_application_is_being_built() {
+    let mut world = Services::of(&["slow", "web"].map(|name| (name, server(name, 1, ""))));
+    world.git.unbuilt.insert("slow".into());
+    world.push(&[("web", server("web", 2, ""))]);
+    world.crash("web", "no such table");
+    let trial = world.wait(20).into_iter().find_map(|effect| match effect {
+        Effect::Try { request, .. } => Some(request),
+        _ => None,
+    });
+    assert_eq!(trial.unwrap().unbuilt, world.git.unbuilt);
 }

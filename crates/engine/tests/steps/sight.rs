@@ -1,5 +1,7 @@
 //! What cannot be seen, and what was mended: nothing is decided by what was, nor said of it for long.
 
+use crate::scenarios::services::{Services, server};
+use crate::world::git::{Answers, FLEET};
 use crate::world::objects::{config_map, gone, listed};
 use crate::world::{FIRST, SECOND, World, configured_with, is_applying, target};
 use regraft_engine::{Effect, Event};
@@ -138,4 +140,46 @@ fn a_corrected_application_is_applied_at_once() {
     effects.extend(world.read(SECOND));
     assert_ne!(FIRST, SECOND);
     assert!(is_applying(&effects), "{effects:?}");
+}
+
+#[test]
+fn a_restarted_member_keeps_the_status_of_a_target_at_rest_for_a_minute() {
+    let mut world = Services::of(&[("web", server("web", 1, ""))]);
+    let health = |world: &Services| world.view().statuses.values().next().unwrap().health;
+    (world.git.answers, world.cluster.rollouts) = (Answers::Nothing, None);
+    World::restart(&mut world);
+    world.wait(50);
+    assert_eq!(health(&world), Health::Healthy);
+    world.wait(15);
+    assert_eq!(health(&world), Health::Unknown);
+}
+
+#[test]
+fn a_restarted_member_keeps_no_status_of_a_dependency() {
+    let mut world = Services::of(&["db", "web"].map(|name| (name, server(name, 1, ""))));
+    world.git.commit("Let web wait for db", |files| {
+        let text = files[FLEET].replace("path: apps/web", "dependsOn: [db], path: apps/web");
+        files.insert(FLEET.to_owned(), text);
+    });
+    world.wait(90);
+    (world.git.answers, world.cluster.rollouts) = (Answers::Nothing, None);
+    World::restart(&mut world);
+    world.wait(5);
+    let healths = Vec::from_iter(world.view().statuses.values().map(|status| status.health));
+    assert_eq!(healths, [Health::Unknown, Health::Healthy]);
+}
+
+#[test]
+fn a_restarted_member_keeps_a_status_during_the_incident_of_another_application() {
+    let applications = ["db", "web"].map(|name| (name, server(name, 1, "")));
+    let mut world = Services::with("propose", "", &applications);
+    world.push(&[("db", server("db", 2, ""))]);
+    world.crash("db", "no such table");
+    world.wait(20);
+    assert!(world.incidents_of("db")[0].is_open());
+    (world.git.answers, world.cluster.rollouts) = (Answers::Nothing, None);
+    World::restart(&mut world);
+    world.wait(5);
+    let healths = Vec::from_iter(world.view().statuses.values().map(|status| status.health));
+    assert_eq!(healths, [Health::Unknown, Health::Healthy]);
 }

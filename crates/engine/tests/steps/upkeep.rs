@@ -1,7 +1,7 @@
 //! Missing resources, full volumes, wrong clocks and autoscalers that thrash.
 
 use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Vitals, WELL};
-use crate::world::objects::listed;
+use crate::world::objects::{foreign, listed};
 use regraft_model::Timestamp;
 use regraft_model::measure::{Gauge, Sample};
 use serde_json::json;
@@ -167,6 +167,28 @@ fn missing_resources_are_proposed_after_a_day_and_only_on_request() {
         "{}",
         proposal.message
     );
+}
+
+#[test]
+fn a_policy_report_of_missing_limits_asks_for_them_without_the_duty() {
+    let after = |reports: &[(&str, &str, &str)]| {
+        let mut shop = MonitoredShop::new(&bare(), "");
+        for (workload, policy, result) in reports {
+            shop.cluster_event(foreign(json!({
+                "apiVersion": "wgpolicyk8s.io/v1alpha2", "kind": "PolicyReport",
+                "metadata": {"name": "report", "namespace": "shop"},
+                "scope": {"kind": "Deployment", "name": workload},
+                "results": [{"policy": policy, "result": result}],
+            })));
+        }
+        shop.remember(26, WELL).play(3, |_| WELL);
+        shop.stories()
+    };
+    let failed = ("web", "require-requests-limits", "fail");
+    assert_eq!(after(&[failed]), ["MissingResources, resources: Proposed"]);
+    assert_eq!(after(&[failed, ("web", failed.1, "pass")]), NOTHING);
+    assert_eq!(after(&[("api", failed.1, "fail")]), NOTHING);
+    assert_eq!(after(&[("web", "require-labels", "fail")]), NOTHING);
 }
 
 #[test]

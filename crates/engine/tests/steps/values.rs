@@ -221,6 +221,7 @@ fn several_values_of_a_chart_come_in_one_edit_of_its_values() {
         let request = TrialRequest {
             application: application.clone(),
             others: Vec::new(),
+            unbuilt: Default::default(),
             parent: applied.revision.clone(),
             edits,
         };

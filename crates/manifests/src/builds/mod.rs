@@ -44,6 +44,8 @@ struct Late {
     application: Application,
     /// The revision's root.
     root: String,
+    /// What the tool had read by then. With the same files, it would come no further.
+    read: Inputs,
     made: Made,
     /// Until when nobody tries again, unless the files change.
     until: Timestamp,
@@ -130,7 +132,7 @@ impl Builds {
             None if included.is_fetched() => (Tool::Helm, application.path.clone(), files),
             None => return Ok(None),
         };
-        if let Some(made) = self.known_as_late(&root, application) {
+        if let Some(made) = self.known_as_late((&root, shown), application) {
             return Ok(Some(made));
         }
         let mut options = files.options();
@@ -146,6 +148,11 @@ impl Builds {
         });
         let context = built.as_ref().map(|it| (it.reads, it.assumed.clone()));
         let (chart_reads, assumed) = context.unwrap_or_default();
+        let read = built
+            .as_ref()
+            .ok()
+            .filter(|it| it.problems.iter().any(is_unfinished));
+        let read = read.map(|it| it.inputs.clone());
         let (built, inputs) = match built {
             Ok(built) => {
                 let built = Arc::unwrap_or_clone(built);
@@ -162,7 +169,6 @@ impl Builds {
                 (Built { objects, problems }, Inputs::default())
             }
         };
-        let is_late = built.problems.iter().any(is_unfinished);
         let made = Made {
             built: Arc::new(built),
             id: made_from(&inputs, &options),
@@ -173,10 +179,11 @@ impl Builds {
         };
         let mut late = self.late.lock().unwrap_or_else(PoisonError::into_inner);
         late.remove(&application.name);
-        if is_late {
+        if let Some(read) = read {
             let known = Late {
                 application: application.clone(),
                 root,
+                read,
                 made: made.clone(),
                 until: clock::now().plus(AGAIN),
             };
@@ -185,11 +192,19 @@ impl Builds {
         Ok(Some(made))
     }
 
-    fn known_as_late(&self, root: &str, application: &Application) -> Option<Made> {
+    fn known_as_late(
+        &self,
+        (root, files): (&str, &dyn Files),
+        application: &Application,
+    ) -> Option<Made> {
         let late = self.late.lock().unwrap_or_else(PoisonError::into_inner);
         let known = late.get(&application.name)?;
-        let holds = known.root == root && known.application == *application;
-        (holds && clock::now() < known.until).then(|| known.made.clone())
+        let has_same_files = || {
+            known.root == root
+                || (!known.read.0.is_empty() && known.read.are_in(files).unwrap_or(false))
+        };
+        let holds = clock::now() < known.until && known.application == *application;
+        (holds && has_same_files()).then(|| known.made.clone())
     }
 
     fn builder(&self) -> Result<&Builder, regraft_build::Error> {

@@ -42,6 +42,7 @@ const APPLY_BOUND: Duration = Duration::from_secs(300);
 pub(super) struct Clusters {
     configured: BTreeMap<ClusterName, ClusterAccess>,
     agents: Agents,
+    pub(super) log_stores: Arc<super::log_stores::LogStores>,
     engine: Engine,
     runtime: tokio::runtime::Handle,
     links: Arc<Mutex<BTreeMap<ClusterName, Link>>>,
@@ -87,10 +88,12 @@ struct Running {
 
 impl Clusters {
     /// Must be called inside the runtime.
-    pub(super) fn new(configured: &[ClusterAccess], engine: Engine) -> Self {
+    pub(super) fn new(config: &regraft_config::MemberConfig, engine: Engine) -> Self {
         Self {
             agents: Agents::default(),
-            configured: configured
+            log_stores: Arc::new(super::log_stores::LogStores::new(config.log_stores.clone())),
+            configured: config
+                .clusters
                 .iter()
                 .map(|it| (it.name.clone(), it.clone()))
                 .collect(),

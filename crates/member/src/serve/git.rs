@@ -1,6 +1,7 @@
 //! Git work of one repository, on threads of its own: libgit2 blocks, and a slow remote must delay no other. One thread talks
-//! to the remote, one loads and builds new heads, and one reads applications. A slow chart thus delays no fetch or push.
+//! to the remote, one loads and builds new heads, and one or two read applications. A slow chart thus delays no fetch or push.
 
+mod lanes;
 mod load;
 mod loaded;
 mod newest;
@@ -55,7 +56,7 @@ pub(super) const REVIEW_CLONES: &str = "git/.reviews";
 pub(super) struct Git {
     pub(super) config: Arc<config::Repository>,
     queue: mpsc::SyncSender<Box<Work>>,
-    reads: mpsc::SyncSender<Box<Work>>,
+    reads: lanes::Lane,
     obstacles: Obstacles,
     repository: Repository,
     builds: Arc<Builds>,
@@ -105,57 +106,48 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
     let repository = open(config, &data_dir.join(CLONES))
         .map_err(|error| Failure::of(Exit::Usage, error.reason(), &error, error.next_action()))?;
     let (sender, queue) = mpsc::sync_channel::<Box<Work>>(QUEUE_WORK);
-    let (reads, reading) = mpsc::sync_channel::<Box<Work>>(QUEUE_WORK);
-    let git = Git {
-        config: Arc::new(config.clone()),
-        queue: sender,
-        reads: reads.clone(),
-        obstacles: Obstacles::default(),
-        repository: repository.clone(),
-        builds: Arc::clone(&builds),
-        own_commits: Arc::default(),
-        loaded: config.forge.as_ref().map(|_| Arc::default()),
-    };
     let mut talker = Worker {
         role: Role::Talks,
         trusted,
         name: config.name.clone(),
         url: config.url.clone(),
         branch: config.branch.clone(),
-        obstacles: Arc::clone(&git.obstacles),
-        loaded: git.loaded.clone(),
+        obstacles: Obstacles::default(),
+        loaded: config.forge.as_ref().map(|_| Arc::default()),
         source: config.credentials.clone(),
         repository,
         has_proposals: false,
         incomplete: Arc::default(),
         heads: Arc::default(),
         previous: Arc::default(),
+        wanted: Arc::default(),
+        slow: lanes::SlowApplications::default(),
         gate,
         engine,
         metrics,
         builds,
     };
-    let mut reader = Worker {
+    let mut loader = Worker {
         role: Role::Reads,
         ..talker.clone()
     };
-    let mut loader = reader.clone();
+    let mut lanes = lanes::Lanes::start(loader.clone())?;
+    let git = Git {
+        config: Arc::new(config.clone()),
+        queue: sender,
+        reads: lanes.usual.clone(),
+        obstacles: Arc::clone(&talker.obstacles),
+        repository: talker.repository.clone(),
+        builds: Arc::clone(&talker.builds),
+        own_commits: Arc::default(),
+        loaded: talker.loaded.clone(),
+    };
     // The engine repeats its request while a load is slow. Each holds all applications, and only the newest counts.
     let (loads, loading) = newest::channel::<Work>();
     thread(format!("load-{}", config.name), move || {
         while let Some(work) = loader.next_load(&loading) {
             let _open = loader.repository.keep_open();
             loader.perform(work);
-        }
-    })?;
-    thread(format!("read-{}", config.name), move || {
-        for work in &reading {
-            let _open = reader.repository.keep_open();
-            for work in std::iter::once(work).chain(reading.try_iter()) {
-                if !work.is_abandoned() {
-                    reader.perform(*work);
-                }
-            }
         }
     })?;
     thread(format!("git-{}", config.name), move || {
@@ -166,11 +158,14 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         {
             let ensured = work.reads().map(|revision| talker.ensure(revision));
             match (ensured, work) {
-                (Some(Ok(())), work @ Work::Load { .. }) => loads.send(work),
+                (Some(Ok(())), work @ Work::Load { .. }) => {
+                    *talker.wanted() = work.reads().cloned();
+                    loads.send(work);
+                }
                 (Some(Err(error)), Work::Load { revision, .. }) => {
                     talker.fail_load(revision, error)
                 }
-                (Some(Ok(())), work) => talker.hand_on(&reads, work),
+                (Some(Ok(())), work) => talker.hand_on(lanes.of(&work), work),
                 (_, work) => talker.perform(work),
             }
         }
@@ -321,6 +316,8 @@ struct Worker {
     incomplete: Arc<Mutex<Option<reload::Incomplete>>>,
     heads: Arc<Mutex<read::Heads>>,
     previous: Arc<Mutex<Option<load::Previous>>>,
+    wanted: Arc<Mutex<Option<Revision>>>,
+    slow: lanes::SlowApplications,
     gate: Arc<Gate>,
     engine: Engine,
     metrics: Metrics,
@@ -329,7 +326,7 @@ struct Worker {
 
 impl Worker {
     /// Leaves work to a thread that reads.
-    fn hand_on(&self, reads: &mpsc::SyncSender<Box<Work>>, work: Work) {
+    fn hand_on(&self, reads: &lanes::Lane, work: Work) {
         let Err(error) = reads.try_send(Box::new(work)) else {
             return;
         };

@@ -21,8 +21,8 @@ use regraft_model::time::{Seconds, Timestamp};
 use regraft_process::clock;
 use regraft_process::failure::chain;
 use regraft_telemetry::{
-    Ask, AskError, Credentials, Found, Prometheus, Range, choose, direct, discover,
-    resource_metrics,
+    Ask, AskError, Credentials, Datadog, Error, Found, Prometheus, Range, Store, choose, direct,
+    discover, resource_metrics,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -183,6 +183,8 @@ impl Meter {
 enum Source {
     /// A service like Prometheus.
     Service(Arc<Prometheus>),
+    /// Datadog, for requests, errors and latency.
+    Datadog(Arc<Datadog>),
     /// Senders, which bring them.
     Senders,
     /// `metrics.k8s.io`: processors and memory of this moment.
@@ -299,19 +301,21 @@ impl Reader {
         };
         let series = match source {
             Source::Service(service) => {
-                self.backfill.advance(&service, &wanted).await;
-                let namespaces = wanted.keys().cloned().collect();
-                let series = service.read(&namespaces, self.newest()).await;
+                let series = self.read_store(service.clone(), &wanted).await;
                 let series = series.map_err(|error| error.to_string())?;
                 self.source = Some(Source::Service(service));
                 self.is_in_doubt = series.is_empty();
-                let (ready, early): (Vec<_>, Vec<_>) = series
-                    .into_iter()
-                    .partition(|series| self.backfill.is_complete(&series.namespace, &wanted));
-                if !early.is_empty() {
-                    self.tell(Moment::Early, Ok(early)).await;
+                self.tell_early(series, &wanted).await
+            }
+            Source::Datadog(datadog) => {
+                let series = self.read_store(datadog.clone(), &wanted).await;
+                // It knows how long to wait for its rate limit. After another error the keys may be new ones.
+                if matches!(series, Ok(_) | Err(Error::Refused { status: 429, .. })) {
+                    self.source = Some(Source::Datadog(datadog));
                 }
-                ready
+                let mut series = series.map_err(|error| error.to_string())?;
+                self.add_resources(&mut series, &wanted).await;
+                self.tell_early(series, &wanted).await
             }
             Source::Senders => self.read_received(&wanted)?,
             // A better source may come, so this one is not kept.
@@ -322,6 +326,42 @@ impl Reader {
         };
         self.tell(Moment::Now, Ok(series)).await;
         Ok(())
+    }
+
+    async fn read_store(
+        &mut self,
+        store: Arc<dyn Store>,
+        wanted: &Namespaces,
+    ) -> Result<Vec<Series>, Error> {
+        self.backfill.advance(&store, wanted).await;
+        let namespaces = wanted.keys().cloned().collect();
+        store.newest(&namespaces, self.newest()).await
+    }
+
+    /// Tells the series whose history is incomplete, and returns the others.
+    async fn tell_early(&self, series: Vec<Series>, wanted: &Namespaces) -> Vec<Series> {
+        let (ready, early): (Vec<_>, Vec<_>) = series
+            .into_iter()
+            .partition(|series| self.backfill.is_complete(&series.namespace, wanted));
+        if !early.is_empty() {
+            self.tell(Moment::Early, Ok(early)).await;
+        }
+        ready
+    }
+
+    /// Adds processors and memory to the moment of a reading that has neither. A cluster need not measure them.
+    async fn add_resources(&self, series: &mut Vec<Series>, wanted: &Namespaces) {
+        let moment = series.first().and_then(|one| one.values.last());
+        let Some(&(at, _)) = moment.filter(|_| self.backfill.is_complete("", wanted)) else {
+            return;
+        };
+        for mut one in resource_metrics(&self.api(), clock::now())
+            .await
+            .unwrap_or_default()
+        {
+            one.values.iter_mut().for_each(|(time, _)| *time = at);
+            series.push(one);
+        }
     }
 
     fn read_received(&mut self, wanted: &Namespaces) -> Result<Vec<Series>, String> {
@@ -421,7 +461,17 @@ impl Reader {
         if let Some((url, credentials)) = self.address()? {
             let ask = direct(&url, &credentials).map_err(|error| error.to_string())?;
             self.place = url;
-            return Ok(self.service(ask, ""));
+            let named = self
+                .services
+                .iter()
+                .find(|it| it.name == self.spec.credentials);
+            let Some(spans) = named.and_then(|service| service.datadog_spans.as_ref()) else {
+                return Ok(self.service(ask, ""));
+            };
+            let datadog = Datadog::new(ask, &self.place, spans, &self.spec.labels);
+            return Ok(Source::Datadog(Arc::new(
+                datadog.map_err(|error| error.to_string())?,
+            )));
         }
         if self.receiver.of(&self.cluster).is_some() {
             return Ok(Source::Senders);

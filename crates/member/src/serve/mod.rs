@@ -32,6 +32,7 @@ mod inbox;
 mod intake;
 mod keep;
 mod live;
+mod log_stores;
 mod member;
 mod memos;
 mod meter;

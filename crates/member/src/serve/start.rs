@@ -293,7 +293,7 @@ fn build(
         builds,
     };
     let repositories = Arc::new(git::Repositories::start(&config, shared)?);
-    let clusters = Arc::new(Clusters::new(&config.clusters, engine.clone()));
+    let clusters = Arc::new(Clusters::new(&config, engine.clone()));
     let proposer = Proposer::start(replica, config.member, boot, &engine, &metrics, stop);
     let faults = MemberFaults::default();
     let (admit, dry_runs) = super::admit::channel();

@@ -81,6 +81,13 @@ pub enum Act {
     Create(Object),
     /// Delete that object.
     Delete(Object),
+    /// Delete the [machine](crate::node::machine_of) of a node. Its controller drains the node, and makes another.
+    Replace {
+        /// The node.
+        node: Incarnation,
+        /// The node itself, or its Machine.
+        machine: ObjectKey,
+    },
 }
 
 /// One request to the API server.
@@ -104,6 +111,7 @@ impl Act {
             Self::Cordon { node, .. } | Self::Concede(node) | Self::Uncordon(node) => node.key(),
             Self::Evict(pod) | Self::Release(pod) | Self::Restore(pod) => pod.key(),
             Self::Create(object) | Self::Delete(object) => object.key(),
+            Self::Replace { machine, .. } => machine.clone(),
         }
     }
 
@@ -119,6 +127,7 @@ impl Act {
             Self::Restore(_) => "restore",
             Self::Create(_) => "create",
             Self::Delete(_) => "delete",
+            Self::Replace { .. } => "replace",
         }
     }
 
@@ -127,6 +136,9 @@ impl Act {
     pub fn kind(&self) -> KindVersion {
         match self {
             Self::Create(object) | Self::Delete(object) => KindVersion::of(object),
+            Self::Replace { machine, .. } if !machine.group.is_empty() => {
+                KindVersion::new(&format!("{}/v1beta2", machine.group), &machine.kind)
+            }
             _ => KindVersion::new("v1", &self.key().kind),
         }
     }
@@ -164,6 +176,31 @@ impl ActRequest {
             Act::Delete(_) => live
                 .filter(|object| self.owns(object) && !is_terminating(object))
                 .map(|object| Write::Delete(object.uid().to_owned())),
+            Act::Replace { node, machine } if *machine == node.key() => match running(node) {
+                Some(live) if has_karpenters_finalizer(live) => {
+                    Some(Write::Delete(node.uid.clone()))
+                }
+                Some(_) => {
+                    return Err(format!(
+                        "Karpenter does not manage node {}, so nothing would replace it",
+                        node.name
+                    ));
+                }
+                None => None,
+            },
+            // A kubelet can write any annotation on its node, and no Machine's status.
+            Act::Replace { node, machine } => match live {
+                Some(live) if is_terminating(live) => None,
+                Some(live) if live.text("/status/nodeRef/name") == node.name => {
+                    Some(Write::Delete(live.uid().to_owned()))
+                }
+                _ => {
+                    return Err(format!(
+                        "this cluster has no {machine} for node {}; delete its Machine in the management cluster",
+                        node.name
+                    ));
+                }
+            },
         })
     }
 
@@ -262,6 +299,12 @@ fn patch(live: &Object, mut change: Value) -> Write {
     change["metadata"]["uid"] = live.uid().into();
     change["metadata"]["resourceVersion"] = live.resource_version().into();
     Write::Patch(change)
+}
+
+/// Without it, the deletion of a node leaves its machine running.
+fn has_karpenters_finalizer(node: &Object) -> bool {
+    let mut finalizers = node.list("/metadata/finalizers").iter();
+    finalizers.any(|finalizer| finalizer == "karpenter.sh/termination")
 }
 
 fn is_terminating(object: &Object) -> bool {

@@ -17,7 +17,9 @@ impl Operation {
     #[must_use]
     pub fn refusal(&self, application: &Application) -> Option<Refusal> {
         match &self.task {
-            Task::Cordon { node } | Task::Drain { node } => check_node(node, application),
+            Task::Cordon { node } | Task::Drain { node } | Task::ReplaceNode { node } => {
+                check_node(node, application)
+            }
             Task::Evict { node, pods } if (1..=Task::MAX_PODS).contains(&pods.len()) => {
                 check_node(node, application)
             }

@@ -4,7 +4,6 @@ use super::Action;
 use super::scale::Bound;
 use crate::field::{FieldPath, Step};
 use crate::object::{Object, ObjectKey, RESTART_ANNOTATION};
-use crate::operation::Task;
 use crate::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -111,11 +110,9 @@ impl Action {
     /// Whether it is about the object of a signal. Nodes with one name in two clusters are two nodes.
     #[must_use]
     pub fn answers(&self, signal: &Signal) -> bool {
-        match self.operation().map(|operation| &operation.task) {
-            Some(Task::Cordon { node } | Task::Drain { node } | Task::Evict { node, .. }) => {
-                signal.node.as_ref() == Some(node)
-            }
-            _ => self.subject().as_ref() == Some(&signal.workload),
+        match self.operation().and_then(|operation| operation.task.node()) {
+            Some(node) => signal.node.as_ref() == Some(node),
+            None => self.subject().as_ref() == Some(&signal.workload),
         }
     }
 

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 pub(super) const HELP: &str =
     "A member does the work, and changes nothing. The exit code is 1 if a cluster has no result.";
-const NEVER_SEEN: &str = "A backtest sees no latency, readiness, logs, alerts, Jobs or removed applications. It misses failures that begin more than 15 minutes after a release, and releases that arrive days after their commit. It tries no revert, and applies no limit or Boundary. `-o json` lists each release that it has not seen.";
+const NEVER_SEEN: &str = "A backtest sees no latency, readiness, alerts, Jobs or removed applications, and logs only in a log store. It misses failures that begin more than 15 minutes after a release, and releases that arrive days after their commit. It tries no revert, and applies no limit or Boundary. `-o json` lists each release that it has not seen.";
 /// A log gets a line of progress this often.
 const LOG_PERIOD: Duration = Duration::from_secs(5);
 const CLEAR_LINE: &str = "\r\x1b[K";

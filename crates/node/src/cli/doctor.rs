@@ -10,7 +10,7 @@ use regraft_wire::admin::v1 as wire;
 
 pub(super) const HELP: &str = "A running member makes the checks with its own credentials. It pushes a scratch branch, named like a proposal's, to each
 repository and deletes it again, and sends each receiver a test message. It also says what regraft would notice and do for each
-application. The exit code is 1 if a check fails.
+application. The exit code is 1 if a check fails, and 4 if no member answers.
 
 While no member runs, it checks the file of --config and all files that this names, such as the policies.";
 

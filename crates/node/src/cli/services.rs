@@ -190,13 +190,20 @@ fn cell(metric: &MetricDocument) -> String {
 /// The unit that Kubernetes and Prometheus have people used to, and what one of it is.
 pub(super) fn unit(metric: Metric, value: f64) -> (f64, &'static str) {
     match metric {
-        Metric::Requests | Metric::Errors => (1.0, "/s"),
+        Metric::Requests | Metric::Errors | Metric::LostPackets | Metric::NodeLostPackets => {
+            (1.0, "/s")
+        }
+        Metric::DiskIo | Metric::NodeDiskIo if value < MEBIBYTE => (1024.0, "Ki/s"),
+        Metric::DiskIo | Metric::NodeDiskIo => (MEBIBYTE, "Mi/s"),
         Metric::Latency if value < 1.0 => (0.001, "ms"),
         Metric::Latency => (1.0, "s"),
         Metric::Cpu => (0.001, "m"),
         Metric::Memory if value < GIBIBYTE => (MEBIBYTE, "Mi"),
         Metric::Memory => (GIBIBYTE, "Gi"),
-        Metric::Throttling | Metric::MemoryShare => (0.01, "%"),
+        Metric::Throttling
+        | Metric::MemoryShare
+        | Metric::DiskPressure
+        | Metric::NodeDiskPressure => (0.01, "%"),
         Metric::Pods => (1.0, ""),
     }
 }

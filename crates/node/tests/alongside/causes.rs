@@ -26,6 +26,10 @@ pub(crate) const PLAYS: &[Play] = &[
         "operator",
         the_resource_of_an_operator_is_verified_only_with_rights_and_then_reverted,
     ),
+    (
+        "route",
+        the_weight_of_a_failing_backend_moves_and_comes_back,
+    ),
     ("quick-pushes", three_bad_releases_in_a_row_are_reverted),
     ("rendered", the_next_run_of_a_pipeline_is_no_veto),
     ("broken-before", |team| {
@@ -316,4 +320,65 @@ fn a_release_that_failed_before_the_first_start_gets_a_proposal(
     ])
     .unwrap();
     team.wait_for_good_pods();
+}
+
+fn the_weight_of_a_failing_backend_moves_and_comes_back(team: &Team<'_>) {
+    const ROUTE: &str = "app/site.yaml";
+    let route = |weights: [u8; 2]| {
+        format!(
+            "apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {{name: site}}
+spec:
+  http:
+    - route:
+        - {{destination: {{host: route}}, weight: {}}}
+        - {{destination: {{host: green}}, weight: {}}}
+",
+            weights[0], weights[1]
+        )
+    };
+    for name in [team.name, "green"] {
+        let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+            "spec": {"selector": {"app": name}, "ports": [{"port": 80}]}});
+        let objects = format!("{}---\n{service}\n", alongside::deployment(name, GOOD));
+        team.write(&format!("app/{name}.yaml"), &objects);
+    }
+    let kind = regraft_testbed::definition("networking.istio.io/v1", "VirtualService");
+    team.write("app/kind.yaml", &kind);
+    team.write(ROUTE, &route([70, 30]));
+    team.install_folder("app");
+    team.expect_head_verified();
+
+    let on_green = |command: &str| {
+        let line = format!("{command} --namespace={} --selector=app=green", team.name);
+        team.world.site.plane.kubectl(line.split(' ')).unwrap();
+    };
+    let incident = |class: &str, phase: &str| {
+        team.wait(&format!("{class} is {phase}"), || {
+            let all = team.world.list("incidents")?;
+            let own = Vec::from_iter(list(&all).filter(|it| it["application"] == team.name));
+            let found = own
+                .iter()
+                .find(|it| it["class"] == class && it["phase"] == phase);
+            found.copied().cloned().ok_or(json!(own).to_string())
+        })
+    };
+    on_green("annotate pods testbed.regraft.dev/fault=crash");
+    let proposed = incident("FailingBackend", "Proposed");
+    let [id, diff] =
+        [&proposed["id"], &proposed["plan"]["diffHash"]].map(|it| it.as_str().unwrap());
+    team.regraft(&["approve", id, "--diff", diff]);
+    assert_eq!(
+        incident("FailingBackend", "Ended")["outcome"]["kind"],
+        "Verified"
+    );
+    assert_eq!(team.read(ROUTE).trim(), route([100, 0]).trim());
+
+    on_green("delete pods");
+    assert_eq!(
+        incident("BackendRecovered", "Ended")["outcome"]["kind"],
+        "Verified"
+    );
+    assert_eq!(team.read(ROUTE).trim(), route([70, 30]).trim());
 }

@@ -115,6 +115,7 @@ impl World {
         let others = json!([
             {"names": ["reloader", "restarter"], "mode": "auto", "policy": "thorough"},
             {"names": ["hanging-hook"], "mode": "auto", "policy": "hasty"},
+            {"names": ["route"], "mode": "auto", "policy": "route"},
             {"names": ["observed", "broken-before*"], "ignore": true},
             {"names": PATIENT, "mode": "auto", "policy": "patient"},
             {"names": ["unverified", "rolled-back-early"], "mode": "auto", "policy": "slow"},
@@ -128,6 +129,8 @@ impl World {
             + &alongside::policy("patient", 15)
             + &slow
             + &hasty
+            + &alongside::policy("route", 3)
+            + "  scaleBackAfter: 5s\n"
             + &thorough
             + "---\n{apiVersion: regraft.dev/v1alpha1, kind: Boundary, metadata: {name: range}, spec: {applications: [range], critical: true, allow: [rollback_deployment]}}\n"
             + &schedules;

@@ -39,7 +39,7 @@ const DANGEROUS: &[&str] = &[
     "create mutatingwebhookconfigurations.admissionregistration.k8s.io",
 ];
 
-const CASES: [Case; 16] = [
+const CASES: [Case; 17] = [
     Case {
         release: "unblocking",
         arguments: &[
@@ -160,6 +160,12 @@ const CASES: [Case; 16] = [
         arguments: &[ALL_OFF, "--set=rbac.nodes=true"],
         allowed: &["patch nodes", "create pods/eviction shop"],
         denied: &["delete nodes", "delete pods shop", "patch pods shop"],
+    },
+    Case {
+        release: "replace-nodes",
+        arguments: &[ALL_OFF, "--set=rbac.replaceNodes=true"],
+        allowed: &["delete nodes", "delete machines.cluster.x-k8s.io shop"],
+        denied: &["patch nodes", "delete pods shop"],
     },
     Case {
         release: "scaling",

@@ -8,8 +8,16 @@
 
 mod admission;
 mod backtest;
+mod datadog;
+mod disks;
+mod kyverno;
+mod log_store;
+mod machines;
 mod metrics;
 mod nodes;
 mod operations;
+mod routes;
 mod score;
 mod security;
+mod shop;
+mod traces;

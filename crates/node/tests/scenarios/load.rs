@@ -1,5 +1,7 @@
 //! What a real Prometheus says of load and of a new version, and the commits that answer it.
 
+mod keda;
+
 use crate::{CLUSTER, REPAIR_BOUND, SETTLE_BOUND, Stage, examples_with_one_member};
 use regraft_testbed::{Load, Past, Prometheus, Stopwatch};
 use serde_json::Value;
@@ -21,26 +23,7 @@ fn four_times_the_load_raises_replicas_by_a_commit() {
     let (fleet, person) = examples_with_one_member("load");
     let mut stage = Stage { fleet, person };
     stage.only_one_cluster_and_three_modes();
-    let pods = ["aaaaa", "bbbbb", "ccccc"].map(|it| format!("storefront-5d4f9-{it}"));
-    let past = Past::of(3 * DAY, Duration::from_secs(60));
-    let past = pods
-        .iter()
-        .fold(past, |past, pod| past.pod(("storefront", pod), |_| USUAL));
-    let dir = stage.fleet.dir().to_owned();
-    let plane = stage.fleet.cluster(CLUSTER);
-    let prometheus = Prometheus::start(&dir, plane, SCRAPES, Some(&past)).unwrap();
-    prometheus.publish(plane).unwrap();
-    let load = Load::start(
-        plane,
-        ("storefront", "app.kubernetes.io/name=storefront"),
-        3.0 * USUAL,
-    );
-    stage.fleet.wait_verified(SETTLE_BOUND).unwrap();
-    let usual = stage.wait_for_service("its load is known", |it| {
-        it["state"] != "Unknown" && it["metrics"][0]["value"].as_f64() > Some(USUAL)
-    });
-    assert_eq!(usual["signals"], Value::Array(vec![]), "{usual:#}");
-    stage.wait_for_baselines();
+    let (_prometheus, load) = stage.serve_the_usual_load();
 
     load.set(12.0 * USUAL);
     let surge = Stopwatch::start();
@@ -75,6 +58,31 @@ fn four_times_the_load_raises_replicas_by_a_commit() {
 }
 
 impl Stage {
+    /// Three pods get the load of the last three days, and regraft has learned it.
+    fn serve_the_usual_load(&mut self) -> (Prometheus, Load) {
+        let pods = ["aaaaa", "bbbbb", "ccccc"].map(|it| format!("storefront-5d4f9-{it}"));
+        let past = Past::of(3 * DAY, Duration::from_secs(60));
+        let past = pods
+            .iter()
+            .fold(past, |past, pod| past.pod(("storefront", pod), |_| USUAL));
+        let dir = self.fleet.dir().to_owned();
+        let plane = self.fleet.cluster(CLUSTER);
+        let prometheus = Prometheus::start(&dir, plane, SCRAPES, Some(&past)).unwrap();
+        prometheus.publish(plane).unwrap();
+        let load = Load::start(
+            plane,
+            ("storefront", "app.kubernetes.io/name=storefront"),
+            3.0 * USUAL,
+        );
+        self.fleet.wait_verified(SETTLE_BOUND).unwrap();
+        let usual = self.wait_for_service("its load is known", |it| {
+            it["state"] != "Unknown" && it["metrics"][0]["value"].as_f64() > Some(USUAL)
+        });
+        assert_eq!(usual["signals"], Value::Array(vec![]), "{usual:#}");
+        self.wait_for_baselines();
+        (prometheus, load)
+    }
+
     /// To Kubernetes all of its pods are healthy.
     fn a_version_that_only_metrics_call_bad_is_reverted(&mut self, good: &str) -> f64 {
         self.person.pull().unwrap();

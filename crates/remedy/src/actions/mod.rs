@@ -16,12 +16,14 @@ pub(crate) mod leak;
 mod memory_limit;
 mod page;
 pub(crate) mod raised;
+mod replace_node;
 pub(crate) mod restart;
 mod restart_pod;
 pub(crate) mod rollback;
 pub(crate) mod runbook;
 pub(crate) mod scale;
 mod set_resources;
+pub(crate) mod shift_traffic;
 mod stabilize_autoscaler;
 
 pub use restart::is_due;
@@ -67,12 +69,14 @@ pub(crate) fn repair(remedy: Remedy) -> &'static dyn Repair {
         Remedy::IncreaseMemoryLimit => &memory_limit::IncreaseMemoryLimit,
         Remedy::IsolateWorkload => &isolate::IsolateWorkload,
         Remedy::NotifyOncall => &page::NotifyOncall,
+        Remedy::ReplaceNode => &replace_node::ReplaceNode,
         Remedy::RestartDeployment => &restart::RestartDeployment,
         Remedy::RestartPod => &restart_pod::RestartPod,
         Remedy::RollbackDeployment => &rollback::RollbackDeployment,
         Remedy::RunRunbook => &runbook::RunRunbook,
         Remedy::ScaleHorizontal => &scale::ScaleHorizontal,
         Remedy::SetResources => &set_resources::SetResources,
+        Remedy::ShiftTraffic => &shift_traffic::ShiftTraffic,
         Remedy::StabilizeAutoscaler => &stabilize_autoscaler::StabilizeAutoscaler,
     }
 }

@@ -331,6 +331,7 @@ fn subjects(incident: &Incident) -> impl Iterator<Item = (TargetKey, &ObjectKey)
 pub fn next_action(cause: &Hypothesis) -> String {
     let subject = &cause.subject;
     match cause.cause {
+        Cause::Node if subject.is_empty() => "check the disks and the network of its nodes".to_owned(),
         Cause::Node => {
             format!("run `kubectl describe node {subject}`, and repair or cordon the node")
         }

@@ -23,7 +23,11 @@ pub(crate) fn signals_of<'a>(
 
 /// A cluster that runs an unverified release. Its revert may be the repair, and must stay possible.
 fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName> {
-    if !class.is_measured() && class != SignalClass::AutoscalerThrash {
+    let is_of_route = matches!(
+        class,
+        SignalClass::FailingBackend | SignalClass::BackendRecovered
+    );
+    if !class.is_measured() && class != SignalClass::AutoscalerThrash && !is_of_route {
         // No release explains this signal, and its repair leaves the workloads' manifests alone.
         return None;
     }
@@ -49,12 +53,14 @@ fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName
             .verified
             .as_ref()
             .is_some_and(|verified| verified.tree == applied.tree);
+        // A failing backend keeps every release unverified, and its signal has ruled the release out.
         // Without Git there is no tip, and the action says that it cannot edit.
         let has_git = status
             .deployer
             .as_ref()
             .is_none_or(|deployer| deployer.repository.is_some());
-        (has_git && applied.tree != case.history.tip.id) || !(is_verified || is_raise(applied))
+        (has_git && applied.tree != case.history.tip.id)
+            || !(is_verified || is_raise(applied) || is_of_route)
     })
 }
 

@@ -15,7 +15,7 @@ mod take_back;
 pub(crate) use take_back::take_back;
 pub use take_back::{left_standing, owed};
 
-use crate::actions::{Trigger, is_due, repair, scale};
+use crate::actions::{Trigger, is_due, repair, scale, shift_traffic};
 use crate::case::{Case, Decision, Stop};
 use crate::explain::bottleneck::bottleneck;
 use crate::explain::{Explained, in_words, of_signal, page_once};
@@ -53,6 +53,10 @@ pub(crate) fn decide(
         None if class == SignalClass::OperationOver => operation::removals(case)
             .into_iter()
             .map(Ok)
+            .map(run)
+            .collect(),
+        None if class == SignalClass::BackendRecovered => shift_traffic::take_backs(case)
+            .into_iter()
             .map(run)
             .collect(),
         None => scale::routine_drafts(case, class)

@@ -28,6 +28,7 @@ pub(crate) fn draft(case: &Case<'_>, trigger: Trigger<'_>, task: Task) -> Result
         .map(|operation| &operation.task);
     let is_done = earlier.any(|earlier| match (earlier, &task) {
         (Task::Drain { node }, Task::Drain { node: wanted })
+        | (Task::ReplaceNode { node }, Task::ReplaceNode { node: wanted })
         | (Task::Cordon { node } | Task::Drain { node }, Task::Cordon { node: wanted }) => {
             node == wanted
         }

@@ -6,7 +6,7 @@ use crate::case::Case;
 use regraft_model::boundary::Claim;
 use regraft_model::finding::TargetStatus;
 use regraft_model::node::OUTAGE;
-use regraft_model::operation::{Operation, Stage, Task};
+use regraft_model::operation::{Incarnation, Operation, Stage, Task};
 use regraft_model::plan::Action;
 use regraft_model::{
     ClusterName, Fleet, Incident, ObjectKey, Phase, SignalClass, TargetKey, facts,
@@ -122,6 +122,7 @@ impl<'a> Standing<'a> {
         };
         let blocker = match &operation.task {
             Task::Drain { .. } => facts::NO_DRAIN.of(signal).or(facts::CORDON_ONLY.of(signal)),
+            Task::ReplaceNode { .. } => facts::NO_DRAIN.of(signal),
             Task::Evict { pods, .. } if *pods != signal.pods => {
                 return Some(objection(false, "its pods have changed"));
             }
@@ -138,14 +139,27 @@ impl<'a> Standing<'a> {
         let mut others = self
             .operations_in(cluster)
             .filter(|other| other.task.stands());
-        let other =
-            others.find_map(|other| other.task.node().filter(|other_node| *other_node != node));
+        let is_out = |other: &&Incarnation| *other != node && !self.is_back_or_gone(cluster, other);
+        let other = others.find_map(|other| other.task.node().filter(is_out));
         let other = other.map(|other| format!("regraft has cordoned node {}", other.name));
         let why = other.or(facts::BUSY.of(signal))?;
         Some(objection(
             false,
             &format!("{why}, and only one node leaves service at a time"),
         ))
+    }
+
+    /// A cordon stays in Git for a while after a person has lifted it, or after its node was replaced.
+    fn is_back_or_gone(&self, cluster: &ClusterName, node: &Incarnation) -> bool {
+        let statuses = self.statuses.values();
+        let mut all = statuses
+            .filter(|status| status.key.cluster == *cluster)
+            .flat_map(|status| status.operations.values());
+        all.any(|progress| {
+            let task = &progress.operation.task;
+            let is_gone = progress.stage == Stage::Done && matches!(task, Task::ReplaceNode { .. });
+            task.node() == Some(node) && (is_gone || progress.stage == Stage::Lifted)
+        })
     }
 
     /// The operations for a cluster that are in Git or about to be, except those that failed, expired or were undone.

@@ -43,6 +43,10 @@ pub(super) fn describe_task(task: &Task) -> String {
             "regraft cordons node {}, and evicts its pods once, within their disruption budgets.",
             node.name
         ),
+        Task::ReplaceNode { node } => format!(
+            "regraft deletes the machine of node {} once. Karpenter or Cluster API drains the node, and makes another.",
+            node.name
+        ),
         Task::Evict { node, .. } => format!(
             "regraft evicts the named pods from node {} once, within their disruption budgets.",
             node.name
@@ -71,6 +75,9 @@ pub(super) fn describe_task(task: &Task) -> String {
 pub(super) fn describe_undo(task: &Task) -> String {
     match task {
         Task::Cordon { .. } | Task::Drain { .. } => "uncordons the node".to_owned(),
+        Task::ReplaceNode { .. } => {
+            "keeps the machine only if regraft has not deleted it yet".to_owned()
+        }
         Task::Evict { .. } => "stops the evictions".to_owned(),
         Task::ReplacePod { .. } => "keeps the pod if it still runs".to_owned(),
         Task::BreakCircuit { object, .. }
@@ -93,6 +100,7 @@ fn task(task: &Task) -> Vec<String> {
     let (name, fields) = match task {
         Task::Cordon { node } => ("cordon", vec![format!("node: {}", incarnation(node))]),
         Task::Drain { node } => ("drain", vec![format!("node: {}", incarnation(node))]),
+        Task::ReplaceNode { node } => ("replaceNode", vec![format!("node: {}", incarnation(node))]),
         Task::Evict { node, pods } => {
             let mut fields = vec![format!("node: {}", incarnation(node)), "pods:".to_owned()];
             fields.extend(pods.iter().map(|pod| format!("  - {}", incarnation(pod))));

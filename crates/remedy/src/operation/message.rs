@@ -42,6 +42,7 @@ fn addition(
     let subject = match task {
         Task::Cordon { .. } => format!("cordon node {name}"),
         Task::Drain { .. } => format!("drain node {name}"),
+        Task::ReplaceNode { .. } => format!("replace node {name}"),
         Task::Evict { pods, .. } => {
             format!("evict {} from node {name}", counted(pods.len(), "pod"))
         }
@@ -105,7 +106,11 @@ fn removal(case: &Case<'_>, back: &TakeBack, operation: &Operation) -> (String, 
     let subject = match task {
         Task::Cordon { .. } | Task::Drain { .. } => format!("uncordon node {name}"),
         Task::BreakCircuit { .. } => format!("remove the circuit breaker of {name}"),
-        Task::Evict { .. } | Task::ReplacePod { .. } | Task::Isolate { .. } | Task::Run { .. } => {
+        Task::Evict { .. }
+        | Task::ReplacePod { .. }
+        | Task::Isolate { .. }
+        | Task::Run { .. }
+        | Task::ReplaceNode { .. } => {
             format!("remove operation {}", operation.name)
         }
     };

@@ -11,10 +11,12 @@ use regraft_model::plan::assemble;
 use regraft_model::source::Built;
 use regraft_model::source::links::is_within;
 use regraft_model::{
-    Application, BlobId, Commit, Edit, Health, Plan, Revision, SourceFile, SourceTree, TreeId,
+    Application, ApplicationName, BlobId, Commit, Edit, Health, Plan, Revision, SourceFile,
+    SourceTree, TreeId,
 };
 use regraft_render::{configuration, manifests};
 use regraft_testbed::Binary;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -31,6 +33,9 @@ type Texts = BTreeMap<String, String>;
 pub(super) struct Repository {
     revisions: Vec<Texts>,
     builder: Builder,
+    /// The applications whose slow builds still run, and those whose inputs somebody has asked for.
+    pub(super) unbuilt: BTreeSet<ApplicationName>,
+    pub(super) asked: RefCell<BTreeSet<ApplicationName>>,
 }
 
 impl Repository {
@@ -39,6 +44,8 @@ impl Repository {
         let mut repository = Self {
             revisions: vec![Texts::new()],
             builder,
+            unbuilt: BTreeSet::new(),
+            asked: RefCell::default(),
         };
         for name in ["eu-west", "us-east"] {
             repository.add(FLEET, &format!("---\napiVersion: regraft.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {name}}}\n"));
@@ -269,6 +276,7 @@ impl Repository {
         let request = TrialRequest {
             application,
             others,
+            unbuilt: self.unbuilt.clone(),
             parent: scenario.history.to.clone(),
             edits,
         };
@@ -328,6 +336,7 @@ impl Revisions for Repository {
     }
 
     fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String> {
+        self.asked.borrow_mut().insert(of.name.clone());
         self.source(at, of).map(|it| Reads {
             is_partial: is_broken(&it),
             id: it.id,

@@ -328,3 +328,24 @@ fn a_broken_application_makes_a_proposal_of_edits_that_it_may_read() {
         check(&mut repository, &mut scenario, expected, why);
     }
 }
+
+#[test]
+fn a_repair_waits_only_for_a_slow_build_that_may_read_its_files() {
+    for (edited, expected, why) in [
+        (BASE, "propose", "outlet: healthy with them"),
+        (OVERLAY, "push", "reads the files it changes"),
+    ] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        repository.commit();
+        match edited {
+            BASE => repository.change(BASE, "web:1", "web:2"),
+            _ => repository.add(OVERLAY, "images: [{name: shop/web, newTag: bad}]\n"),
+        };
+        let mut scenario = repository.failing(&[]);
+        repository.unbuilt.insert("outlet".into());
+        repository.asked.take();
+        check(&mut repository, &mut scenario, expected, why);
+        let has_waited = repository.asked.take().contains(&"outlet".into());
+        assert_eq!(has_waited, edited == BASE);
+    }
+}

@@ -26,7 +26,8 @@ maps! {
         cooldown: Seconds = "10m", "1h";
         /// Repairs in a cluster within an hour; more wait.
         maxActionsPerHour: Count = "3", "5";
-        /// Repairs of one kind within 24 hours: rollbacks of an application, or others of a workload. regraft escalates the next.
+        /// Repairs of one kind within 24 hours: rollbacks of an application, or others of a workload. regraft proposes the next rollback,
+        /// and escalates the next other repair.
         maxSameActionPerDay: Count = "2", "4";
         /// Repairs under way in the whole fleet; more wait.
         maxConcurrentRepairs: Count = "1", "2";

@@ -19,7 +19,7 @@ maps! {
     }
 
     /// Exactly one task.
-    Task where ExactlyOne(cordon, drain, evict, replacePod, breakCircuit, isolate, run) {
+    Task where ExactlyOne(cordon, drain, evict, replacePod, breakCircuit, isolate, run, replaceNode) {
         /// Marks a node as unschedulable.
         cordon: NodeTask = "none", "{node: {name: node-1, uid: 0b7e41c2-55aa}}";
         /// Cordons a node and evicts its pods.
@@ -34,6 +34,8 @@ maps! {
         isolate: ObjectTask = "none", "{workload: {name: web}, object: {…}}";
         /// Starts the object of a runbook once.
         run: ObjectTask = "none", "{workload: {name: web}, object: {…}}";
+        /// Deletes the machine of a node, so that Karpenter or Cluster API makes another.
+        replaceNode: NodeTask = "none", "{node: {name: node-1, uid: 0b7e41c2-55aa}}";
     }
 
     /// A task on a whole node.

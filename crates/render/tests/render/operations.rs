@@ -107,8 +107,8 @@ fn an_operation_beyond_its_limits_is_refused_with_the_next_action() {
     :9:5: NoDuty: application `shop` may not operate on nodes (add `duties: [nodes]` to its Policy, or delete the operation)
     :9:19: MissingField: `spec.task.drain.node.uid` is missing (add `spec.task.drain.node.uid`)
     :9:26: InvalidName: `name` is `a/../b` (copy it from `kubectl get -o yaml`)
-    :9:5: UnknownField: `spec.task.drian` is not a field; did you mean `drain`? (known fields: cordon, drain, evict, replacePod, breakCircuit, isolate, run)
-    :9:5: NotOneTask: `spec.task` must have exactly one task (write one of: cordon, drain, evict, replacePod, breakCircuit, isolate, run)
+    :9:5: UnknownField: `spec.task.drian` is not a field; did you mean `drain`? (known fields: cordon, drain, evict, replacePod, breakCircuit, isolate, run, replaceNode)
+    :9:5: NotOneTask: `spec.task` must have exactly one task (write one of: cordon, drain, evict, replacePod, breakCircuit, isolate, run, replaceNode)
     :9:5: NoSurge: StatefulSet.apps shop/db cannot start a new pod before the old one stops (name a Deployment)
     ");
 }

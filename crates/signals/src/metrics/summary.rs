@@ -118,6 +118,19 @@ pub(super) fn is_reserved(name: &str) -> bool {
 }
 
 impl Summary {
+    /// Adds the metrics of another watch of the same service.
+    pub(crate) fn add_metrics(&mut self, other: Self) {
+        self.metrics.extend(other.metrics);
+    }
+
+    /// Its metrics alone. The anomaly score belongs to the watch that made it.
+    pub(crate) fn only_metrics(&self) -> Self {
+        Self {
+            metrics: self.metrics.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Its entries by name, as bytes to be stored. None when too little is known.
     #[must_use]
     pub fn entries(&self) -> Vec<(&str, Vec<u8>)> {

@@ -6,7 +6,7 @@ use regraft_model::measure::Metric;
 const MIB: f64 = 1024.0 * 1024.0;
 
 /// "CPU is 71m, usually 79m to 102m". A metric of a person's own has no unit.
-pub(super) fn against_usual(name: &str, value: f64, usual: Band) -> String {
+pub(crate) fn against_usual(name: &str, value: f64, usual: Band) -> String {
     let metric = Metric::ALL
         .iter()
         .copied()
@@ -28,14 +28,20 @@ pub(super) fn against_usual(name: &str, value: f64, usual: Band) -> String {
 /// A value in the unit that kubectl or Grafana would show.
 fn with_unit(metric: Metric, value: f64) -> String {
     let (factor, unit) = match metric {
-        Metric::Requests | Metric::Errors => (1.0, "/s"),
+        Metric::Requests | Metric::Errors | Metric::LostPackets | Metric::NodeLostPackets => {
+            (1.0, "/s")
+        }
+        Metric::DiskIo | Metric::NodeDiskIo => (1.0 / MIB, "Mi/s"),
         Metric::Latency if value < 1.0 => (1000.0, "ms"),
         Metric::Latency => (1.0, "s"),
         Metric::Cpu if value < 1.0 => return format!("{:.0}m", value * 1000.0),
         Metric::Cpu => (1.0, " cores"),
         Metric::Memory if value < 1024.0 * MIB => (1.0 / MIB, "Mi"),
         Metric::Memory => (1.0 / MIB / 1024.0, "Gi"),
-        Metric::Throttling | Metric::MemoryShare => (100.0, " %"),
+        Metric::Throttling
+        | Metric::MemoryShare
+        | Metric::DiskPressure
+        | Metric::NodeDiskPressure => (100.0, " %"),
         Metric::Pods => (1.0, ""),
     };
     format!("{}{unit}", rounded(value * factor))
@@ -51,6 +57,12 @@ const fn subject(metric: Metric) -> &'static str {
         Metric::Throttling => "CPU throttling",
         Metric::Pods => "the number of pods",
         Metric::MemoryShare => "the used share of the memory limit",
+        Metric::DiskIo => "disk I/O",
+        Metric::DiskPressure => "the wait for disks",
+        Metric::LostPackets => "packet loss",
+        Metric::NodeDiskIo => "disk I/O on a node",
+        Metric::NodeDiskPressure => "the wait for disks on a node",
+        Metric::NodeLostPackets => "packet loss on a node",
     }
 }
 

@@ -10,6 +10,7 @@
 //!   ──> ImpactTracker    ──> Impact: errors, latency and lost traffic at any time
 //!   ──> Memory           ──> signal: Leak
 //!   ──> StrainTracker    ──> Strain: high latency, memory pressure, usage
+//!   ──> Io               ──> IoAnomaly: disks and the network
 //! ```
 //!
 //! Expected flow: pass the history, then new samples, to [`Monitor::take`]; use [`Moment::Early`] if the history is late. Share
@@ -25,6 +26,7 @@ mod coverage;
 mod custom;
 mod day;
 mod impact;
+mod io;
 mod latency;
 mod load;
 mod memory;
@@ -53,6 +55,8 @@ pub use counts::{CountContext, Counters, NearbyChange};
 pub use custom::OwnReading;
 pub use day::{Figures, Usage};
 pub use impact::{ImpactContext, ImpactReport};
+pub use io::IoAnomaly;
+use io::with_bands;
 pub use latency::Slowness;
 pub use memory_pressure::Fullness;
 pub use pods::{CloseLook, PodLook};
@@ -246,14 +250,9 @@ impl Monitor {
     pub fn reading(&self, workload: &ObjectKey) -> Option<Reading> {
         let service = self.services.get(workload)?;
         let (at, row, verdict) = service.last.as_ref()?;
-        let bands = WATCHED.iter().enumerate();
-        let metrics = bands.filter_map(|(index, metric)| {
-            Some((
-                *metric,
-                row.number(*metric)?,
-                service.watch.band(index, *at),
-            ))
-        });
+        let io = service.io.iter();
+        let io = io.flat_map(|io| with_bands(&Metric::IO, &io.watch, (*at, row)));
+        let metrics = with_bands(&WATCHED, &service.watch, (*at, row)).chain(io);
         Some(Reading {
             at: *at,
             metrics: metrics.collect(),
@@ -312,6 +311,7 @@ impl Monitor {
         if let Some((_, points)) = requests {
             service.ahead.fill_forecast(points);
         }
+        course.extend(service.io.iter().flat_map(|io| io.recent.course(&io.watch)));
         course
     }
 
@@ -334,6 +334,9 @@ impl Monitor {
             return None;
         }
         summary.carried = service.carried.shape();
+        if let Some(io) = &service.io {
+            summary.add_metrics(io.watch.summary());
+        }
         Some((service.watch.learned_until()?, summary))
     }
 
@@ -362,6 +365,11 @@ impl Monitor {
         service.has_peers |= service.watch.start_from(peers) > 0;
         let carried = peers.iter().filter_map(|peer| peer.carried.as_ref());
         service.carried.start_from(carried);
+        if let Some(io) = &mut service.io {
+            io.watch.start_from(&[own.only_metrics()]);
+            let peers = Vec::from_iter(peers.iter().map(Summary::only_metrics));
+            io.watch.start_from(&peers);
+        }
     }
 }
 

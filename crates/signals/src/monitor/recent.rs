@@ -15,8 +15,11 @@ const STEPS_MAX: usize = 144;
 const STEPS_AHEAD: i64 = 24;
 
 /// The samples of the last hours.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Recent(VecDeque<Step>);
+#[derive(Clone, Debug)]
+pub(super) struct Recent {
+    metrics: [Metric; WATCHED.len()],
+    steps: VecDeque<Step>,
+}
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
@@ -55,14 +58,24 @@ impl Step {
 }
 
 impl Recent {
+    /// `metrics` has the order of their watch.
+    pub(super) fn of(metrics: [Metric; WATCHED.len()]) -> Self {
+        Self {
+            metrics,
+            steps: VecDeque::new(),
+        }
+    }
+
     pub(super) fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.0.iter()
+        self.steps.iter()
     }
 
     pub(super) fn take(&mut self, at: Timestamp, row: &Row, verdict: &Verdict) {
         let number = Step::number_of(at);
-        let values = WATCHED.map(|metric| row.number(metric).unwrap_or(f64::NAN) as f32);
-        match self.0.back_mut() {
+        let values = self
+            .metrics
+            .map(|metric| row.number(metric).unwrap_or(f64::NAN) as f32);
+        match self.steps.back_mut() {
             Some(last) if last.number == number => {
                 for (known, value) in last.values.iter_mut().zip(values) {
                     *known = known.max(value);
@@ -73,10 +86,10 @@ impl Recent {
                 last.is_strange |= is_alarm(verdict);
             }
             _ => {
-                if self.0.len() == STEPS_MAX {
-                    self.0.pop_front();
+                if self.steps.len() == STEPS_MAX {
+                    self.steps.pop_front();
                 }
-                self.0.push_back(Step {
+                self.steps.push_back(Step {
                     number,
                     values,
                     lowest: values,
@@ -88,7 +101,7 @@ impl Recent {
 
     /// Each metric over the last hours, and its expected range in the next ones.
     pub(super) fn course(&self, watch: &Watch) -> Vec<(Metric, Vec<Point>)> {
-        let last = self.0.back().map_or(0, |step| step.number);
+        let last = self.steps.back().map_or(0, |step| step.number);
         let of = |(index, metric): (usize, &Metric)| {
             let point = |number: i64, [value, lowest]: [f32; 2], is_strange| {
                 let at = Step::time_of(number);
@@ -100,7 +113,7 @@ impl Recent {
                     is_strange,
                 }
             };
-            let known = self.0.iter();
+            let known = self.steps.iter();
             let known = known.map(|step| {
                 point(
                     step.number,
@@ -112,7 +125,7 @@ impl Recent {
             let points: Vec<Point> = known.chain(ahead).collect();
             (*metric, points)
         };
-        let all = WATCHED.iter().enumerate().map(of);
+        let all = self.metrics.iter().enumerate().map(of);
         let is_measured = |points: &[Point]| points.iter().any(|point| point.value.is_some());
         all.filter(|(_, points)| is_measured(points)).collect()
     }

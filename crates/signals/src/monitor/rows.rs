@@ -43,10 +43,15 @@ impl Row {
         *known = Some(match (metric, *known) {
             (_, None) => value,
             (
-                Metric::Latency | Metric::Memory | Metric::MemoryShare | Metric::Throttling,
+                Metric::Requests
+                | Metric::Errors
+                | Metric::Cpu
+                | Metric::Pods
+                | Metric::DiskIo
+                | Metric::LostPackets,
                 Some(known),
-            ) => known.max(value),
-            (_, Some(known)) => known + value,
+            ) => known + value,
+            (_, Some(known)) => known.max(value),
         });
     }
 }

@@ -4,6 +4,7 @@ use super::ahead::Ahead;
 use super::close_up::CloseUp;
 use super::custom::CustomMetrics;
 use super::impact::ImpactTracker;
+use super::io::Io;
 use super::load::Load;
 use super::memory::Memory;
 use super::peak_load::PeakLoadHistory;
@@ -29,6 +30,7 @@ pub(super) struct Service {
     pub(super) forest: Option<Box<ForestWatch>>,
     /// The user's custom metrics.
     pub(super) own: Option<Box<CustomMetrics>>,
+    pub(super) io: Option<Box<Io>>,
     pub(super) carried: PeakLoadHistory,
     pub(super) load: Load,
     pub(super) ahead: Ahead,
@@ -58,6 +60,7 @@ impl Service {
             watch: watch.expect("the default settings are good, and these names differ"),
             forest: None,
             own: None,
+            io: None,
             carried: PeakLoadHistory::default(),
             load: Load::default(),
             ahead: Ahead::default(),
@@ -66,7 +69,7 @@ impl Service {
             impact: ImpactTracker::new(Default::default()),
             memory: Memory::new(),
             strained: StrainTracker::default(),
-            recent: Recent::default(),
+            recent: Recent::of(WATCHED),
             close_up: CloseUp::default(),
             last: None,
             load_seen_at: None,
@@ -168,6 +171,10 @@ impl Service {
             self.close_up.note_fault();
         }
         self.close_up.take(at, &row, super::is_alarm(&verdict));
+        self.io = self.io.take().or_else(|| Io::for_row(&row));
+        if let Some(io) = &mut self.io {
+            io.take(at, &row, learning, &verdict);
+        }
         self.recent.take(at, &row, &verdict);
         self.last = Some((at, row, verdict));
     }

@@ -2,6 +2,7 @@
 
 use super::custom::{CustomMetrics, StoredCustomMetrics};
 use super::impact::{ImpactTracker, Recurring};
+use super::io::Io;
 use super::memory::{Memory, StoredMemory};
 use super::peak_load::PeakLoadHistory;
 use super::regression::{Baseline, Regression};
@@ -10,6 +11,7 @@ use crate::metrics::{ForestWatch, Watch};
 use crate::{Error, Stored};
 use regraft_model::ObjectKey;
 use regraft_model::time::{Seconds, Timestamp};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -20,6 +22,8 @@ const REREAD: Seconds = Seconds(26 * 3600);
 
 /// The recurring harm of each workload. It follows the services, where older releases neither write nor read anything.
 type StoredImpacts<K> = BTreeMap<K, [Recurring; 3]>;
+/// The watches of disks and the network. They follow the impacts in the same way.
+type StoredIo<K> = BTreeMap<K, Vec<u8>>;
 
 #[derive(Serialize, Deserialize)]
 struct StoredService {
@@ -41,6 +45,9 @@ impl Monitor {
             services.map(|(key, service)| (key, self.backfills.get(key).unwrap_or(service)));
         let known =
             known.filter(|(_, service)| service.is_live || service.restored_until.is_some());
+        let io = known.clone();
+        let io = io.filter_map(|(key, service)| Some((key, service.io.as_ref()?.watch.to_bytes())));
+        let io: StoredIo<&ObjectKey> = io.collect();
         let stored: (
             BTreeMap<&ObjectKey, StoredService>,
             StoredImpacts<&ObjectKey>,
@@ -52,7 +59,7 @@ impl Monitor {
                 )
             })
             .unzip();
-        postcard::to_extend(&stored, vec![FORMAT])
+        postcard::to_extend(&(stored, io), vec![FORMAT])
             .expect("a vector takes every byte, and every length is known")
     }
 
@@ -70,13 +77,17 @@ impl Monitor {
         let unreadable = |_| corrupt("the bytes are cut off, or not those of a monitor");
         let (stored, rest): (BTreeMap<ObjectKey, StoredService>, _) =
             postcard::take_from_bytes(rest).map_err(unreadable)?;
-        let mut impacts: StoredImpacts<ObjectKey> = match rest {
-            [] => BTreeMap::new(),
-            rest => postcard::from_bytes(rest).map_err(unreadable)?,
-        };
+        let (mut impacts, rest): (StoredImpacts<ObjectKey>, _) =
+            later_part(rest).map_err(unreadable)?;
+        let (io, _): (StoredIo<ObjectKey>, _) = later_part(rest).map_err(unreadable)?;
         let services = stored.into_iter().map(|(key, stored)| {
             let impact = ImpactTracker::new(impacts.remove(&key).unwrap_or_default());
-            Ok((key, Service::from_stored(stored, impact)?))
+            let mut service = Service::from_stored(stored, impact)?;
+            service.io = io
+                .get(&key)
+                .map(|bytes| Io::from_bytes(bytes))
+                .transpose()?;
+            Ok((key, service))
         });
         Ok(Self {
             services: services.collect::<Result<_, Error>>()?,
@@ -99,6 +110,14 @@ impl Monitor {
         })?;
         let missed = u64::try_from(now.millis_since(oldest) / 1000).unwrap_or_default();
         Some(Seconds(REREAD.0 + missed))
+    }
+}
+
+/// A part that older releases did not write, and the bytes after it.
+fn later_part<T: Default + DeserializeOwned>(bytes: &[u8]) -> postcard::Result<(T, &[u8])> {
+    match bytes {
+        [] => Ok((T::default(), bytes)),
+        _ => postcard::take_from_bytes(bytes),
     }
 }
 

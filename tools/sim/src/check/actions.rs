@@ -181,6 +181,7 @@ impl World {
         let is_in_git = match act {
             Act::Cordon { .. } | Act::Release(_) => names(live.uid()),
             Act::Evict(_) => names(live.uid()) || node.is_some_and(|it| names(it.uid())),
+            Act::Replace { node, .. } => names(&node.uid),
             Act::Create(object) => names(object.name()),
             Act::Concede(_) | Act::Uncordon(_) | Act::Restore(_) | Act::Delete(_) => head.is_some(),
         };

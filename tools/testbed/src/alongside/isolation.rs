@@ -39,6 +39,17 @@ pub fn test(deployer: Deployer, body: impl FnOnce()) {
     if is_enough_for(deployer) {
         return body();
     }
+    test_in_namespace(body);
+}
+
+/// Runs the body of the current test in a second process, which has its own network namespace.
+///
+/// # Panics
+/// If the test fails.
+pub fn test_in_namespace(body: impl FnOnce()) {
+    if has_namespace() {
+        return body();
+    }
     let thread = std::thread::current();
     let name = thread.name().filter(|name| *name != "main");
     let name = name.expect("the thread of a test has the test's name");
@@ -63,7 +74,11 @@ pub fn shell_command() -> Option<String> {
 }
 
 pub(super) fn is_enough_for(deployer: Deployer) -> bool {
-    deployer == Deployer::Flux || std::env::var_os(MARK).is_some()
+    deployer == Deployer::Flux || has_namespace()
+}
+
+pub(crate) fn has_namespace() -> bool {
+    std::env::var_os(MARK).is_some()
 }
 
 /// Gives a program a tmpfs as its `TMPDIR`. The kernel frees it when the program ends.

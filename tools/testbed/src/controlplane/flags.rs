@@ -72,6 +72,13 @@ pub(super) fn apiserver(binary: &Path, dir: &Path, ports: Numbers) -> Program {
         "--endpoint-reconciler-type=none".to_owned(),
         format!("--audit-policy-file={}", file("audit-policy.yaml")),
         format!("--audit-log-path={}", file("audit.log")),
+        // With these, it names the caller to an aggregated API.
+        format!("--proxy-client-cert-file={}", file("proxy.crt")),
+        format!("--proxy-client-key-file={}", file("proxy.key")),
+        format!("--requestheader-client-ca-file={}", file("proxy-ca.crt")),
+        "--requestheader-username-headers=X-Remote-User".to_owned(),
+        "--requestheader-group-headers=X-Remote-Group".to_owned(),
+        "--requestheader-extra-headers-prefix=X-Remote-Extra-".to_owned(),
         "--profiling=false".to_owned(),
     ])
 }

@@ -459,11 +459,16 @@ fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<(), Error> {
             "kubernetes.default.svc",
         ],
     )?;
+    let proxy_authority = Authority::new(&format!("{name} proxy authority"))?;
+    let proxy = proxy_authority.client("aggregator", None)?;
     let (token_key, token_public) = pki::token_key()?;
     write("ca.crt", &authority.certificate_pem)?;
     write("ca.key", &authority.key_pem)?;
     write("server.crt", &server.certificate_pem)?;
     write("server.key", &server.key_pem)?;
+    write("proxy-ca.crt", &proxy_authority.certificate_pem)?;
+    write("proxy.crt", &proxy.certificate_pem)?;
+    write("proxy.key", &proxy.key_pem)?;
     write("tokens.key", &token_key)?;
     write("tokens.pub", &token_public)?;
     write("audit-policy.yaml", flags::AUDIT_POLICY)?;

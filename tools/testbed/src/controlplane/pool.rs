@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::flags::Numbers;
 use super::wipe::Baseline;
 use super::{ControlPlane, StartOptions, credentials};
+use crate::alongside::isolation;
 use crate::binaries::Binary;
 use crate::dir::TestDir;
 use crate::error::Error;
@@ -56,12 +57,13 @@ struct Pool {
 
 impl ControlPlane {
     /// One with three nodes, for a test that kills and freezes none of its servers. It comes from the pool of
-    /// `cargo xtask test`; without that, it is started.
+    /// `cargo xtask test`; without that, or in a network namespace that cannot reach the pool's servers, it is started.
     ///
     /// # Errors
     /// See [`ControlPlane::start`].
     pub fn shared(dir: &Path, name: &str) -> Result<Self, Error> {
-        let Some(socket) = std::env::var_os(VARIABLE) else {
+        let pool = std::env::var_os(VARIABLE).filter(|_| !isolation::has_namespace());
+        let Some(socket) = pool else {
             return Self::start(dir, &StartOptions::named(name));
         };
         let (stream, grant) =

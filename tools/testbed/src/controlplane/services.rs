@@ -53,7 +53,7 @@ fn socket(dir: &Path) -> PathBuf {
 
 impl ControlPlane {
     /// Leads the API server's connections to this port to loopback.
-    pub(super) fn relay_to(&self, port: u16) -> Result<(), Error> {
+    pub(crate) fn relay_to(&self, port: u16) -> Result<(), Error> {
         if self.relay.get().is_none() {
             // Of two at once, one finds the socket taken.
             let _ = self.relay.set(Relay::start(&self.dir)?);

@@ -30,6 +30,9 @@ const RESTARTS: &str = ".status.containerStatuses[0].restartCount // 0";
 const WAITING: &str = r#".status.containerStatuses[0].state.waiting.reason // "none""#;
 const READY: &str = r#"[.status.conditions[]? | select(.type == "Ready" and .status == "True")] | length | . > 0 | tostring"#;
 
+/// A node with this annotation does not become ready again.
+const IS_DOWN: &str = r#".metadata.annotations["testbed.regraft.dev/fault"] == "down" | tostring"#;
+
 const NODE_CONDITIONS: &str = r#"
 {{ $now := Now }}
 conditions:
@@ -110,7 +113,7 @@ fn node_initialize() -> Value {
     stage(
         "node-initialize",
         "Node",
-        &[(READY, &["false"])],
+        &[(READY, &["false"]), (IS_DOWN, &["false"])],
         json!({}),
         next,
     )

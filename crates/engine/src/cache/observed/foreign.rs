@@ -174,7 +174,8 @@ impl ObservedCluster {
             _ => vec![],
         };
         if let Some(key) = changed.last().map(Object::key) {
-            self.sightings.index_foreign(&key, objects.get(&key));
+            self.sightings
+                .index_foreign(&key, objects.get(&key), &changed);
             self.foreign.index(&key, &changed);
         }
         let concerned = changed.iter().map(|object| self.named_by(object));

@@ -25,6 +25,8 @@ pub(super) struct Sightings {
     chaos: BTreeMap<ObjectKey, Experiment>,
     /// By namespace first.
     events: BTreeMap<(String, ObjectKey), Vec<SecurityEvent>>,
+    /// An object without limits, whatever its group, and the report that says so.
+    without_limits: BTreeSet<(ObjectKey, ObjectKey)>,
 }
 
 impl Sightings {
@@ -38,8 +40,13 @@ impl Sightings {
         );
     }
 
-    /// Indexes an object of another controller; none if it was deleted.
-    pub(super) fn index_foreign(&mut self, key: &ObjectKey, object: Option<&Object>) {
+    /// Indexes an object of another controller; none if it was deleted. `versions` has it before and after the change.
+    pub(super) fn index_foreign(
+        &mut self,
+        key: &ObjectKey,
+        object: Option<&Object>,
+        versions: &[Object],
+    ) {
         put(&mut self.chaos, key, object.and_then(Experiment::of_tool));
         if REPORTS.contains(&(&key.group, &key.kind)) {
             let events = object.map(|object| Report::of(object).events);
@@ -49,6 +56,13 @@ impl Sightings {
                 &place,
                 events.filter(|events| !events.is_empty()),
             );
+            let entry =
+                |(kind, name): (&str, &str)| (core_key(kind, &key.namespace, name), key.clone());
+            for old in versions.iter().flat_map(Report::without_limits) {
+                self.without_limits.remove(&entry(old));
+            }
+            let current = object.into_iter().flat_map(Report::without_limits);
+            self.without_limits.extend(current.map(entry));
         }
     }
 }
@@ -90,6 +104,16 @@ impl ObservedCluster {
             .take_while(move |((own, _), _)| own == namespace)
             .filter(|((_, key), _)| self.foreign.shows(key))
             .flat_map(|(_, events)| events)
+    }
+
+    /// Whether a policy report finds a workload without limits.
+    pub(crate) fn is_reported_without_limits(&self, workload: &ObjectKey) -> bool {
+        let subject = core_key(&workload.kind, &workload.namespace, &workload.name);
+        let first = (subject.clone(), ObjectKey::default());
+        let entries = self.sightings.without_limits.range(first..);
+        entries
+            .take_while(|(other, _)| *other == subject)
+            .any(|(_, report)| self.foreign.shows(report))
     }
 
     /// The audit findings of a namespace. It reads all of its reports.

@@ -3,6 +3,7 @@
 mod drains;
 mod files;
 mod incidents;
+mod machines;
 mod quarantine;
 mod workloads;
 

@@ -59,6 +59,7 @@ impl Facts {
             let request = TrialRequest {
                 application: facts.application("web"),
                 others: vec![facts.application("api")],
+                unbuilt: Default::default(),
                 parent: SECOND.into(),
                 edits,
             };

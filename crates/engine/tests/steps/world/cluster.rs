@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The kinds that an automatic cluster lists, besides those that regraft always watches.
-const KINDS: [(&str, &str); 14] = [
+const KINDS: [(&str, &str); 15] = [
     ("v1", "Namespace"),
     ("v1", "Service"),
     ("v1", "ConfigMap"),
@@ -28,6 +28,7 @@ const KINDS: [(&str, &str); 14] = [
     ("example.com/v1", "Database"),
     ("networking.k8s.io/v1", "NetworkPolicy"),
     ("networking.istio.io/v1", "DestinationRule"),
+    ("gateway.networking.k8s.io/v1", "HTTPRoute"),
 ];
 
 pub(crate) struct Cluster {

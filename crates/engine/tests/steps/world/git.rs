@@ -7,9 +7,11 @@ use regraft_model::git::{
 };
 use regraft_model::plan::assemble;
 use regraft_model::source::{BlobId, FileMode};
-use regraft_model::{Application, Revision, SourceFile, SourceTree, Timestamp, TreeId};
+use regraft_model::{
+    Application, ApplicationName, Revision, SourceFile, SourceTree, Timestamp, TreeId,
+};
 use regraft_remedy::{BotSearch, blob_id};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The files of the configuration and of the application `web`.
 pub(crate) const FLEET: &str = ".regraft/fleet.yaml";
@@ -28,6 +30,8 @@ pub(crate) struct Git {
     pub(crate) loses_histories: bool,
     /// Whether no revision descends from another any more.
     pub(crate) is_rewritten: bool,
+    /// The applications whose builds never end.
+    pub(crate) unbuilt: BTreeSet<ApplicationName>,
     /// The tracked branch, oldest first.
     pub(crate) commits: Vec<Commit>,
     /// Every commit that the engine has asked for, repeats included.
@@ -210,7 +214,17 @@ impl Git {
             }),
             _ if self.answers == Answers::Repairs => None,
             Effect::Fetch { known, .. } => Some(self.fetched(known.as_ref())),
-            Effect::Load { revision, .. } => Some(self.commits[self.position(revision)?].loaded()),
+            Effect::Load { revision, .. } => {
+                let mut loaded = self.commits[self.position(revision)?].loaded();
+                if let Event::Loaded {
+                    outcome: Ok(snapshot),
+                    ..
+                } = &mut loaded
+                {
+                    snapshot.unbuilt.clone_from(&self.unbuilt);
+                }
+                Some(loaded)
+            }
             Effect::Read {
                 application,
                 revision,

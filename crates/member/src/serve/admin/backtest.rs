@@ -167,7 +167,11 @@ impl Run {
                 .block_on(self.member.engine.applications(names)),
             progress,
         );
+        let logs = self
+            .runtime
+            .block_on(async { self.member.clusters.log_stores.of(cluster) })?;
         let backtest = Backtest {
+            logs: logs.map(|store| store.through(paced)),
             cluster: cluster.clone(),
             interval,
             since: Timestamp(self.request.since),

@@ -3,7 +3,7 @@
 //! Guarantees: only objects of the application's tree can be named. Logs need a right of their own.
 
 use super::refusal::Refusal;
-use super::{peers, read};
+use super::{peers, read, stored_logs};
 use crate::serve::member::Member;
 use crate::serve::rights::Rights;
 use crate::serve::state;
@@ -153,8 +153,8 @@ pub(super) async fn answer(
     }
     let tree = tree(member, key).await?;
     let named = match request.object.as_str() {
-        "" => None,
-        name => Some(tree.position(name).ok_or_else(|| {
+        "" => Ok(None),
+        name => tree.position(name).map(Some).ok_or_else(|| {
             let known = tree.nodes.iter().map(|node| node.object.name.as_str());
             Refusal::unknown(
                 "object",
@@ -162,13 +162,23 @@ pub(super) async fn answer(
                 known,
                 format!("see `regraft tree {}`", key.application),
             )
-        })?),
+        }),
     };
     Ok(match request.inspection() {
-        Inspection::Tree => json!(tree),
-        Inspection::Events => json!(events(member, key, &tree, named).await?),
-        Inspection::Logs => json!(logs(member, key, tree.below(named), &request).await?),
-        Inspection::Manifest => json!(manifest(member, &tree, named).await?),
+        Inspection::Tree => named.map(|_| json!(tree))?,
+        Inspection::Events => json!(events(member, key, &tree, named?).await?),
+        Inspection::Logs => {
+            let live = async { logs(member, key, tree.below(named?), &request).await };
+            match live.await {
+                Ok(log) => json!(log),
+                Err(refusal) => json!(
+                    stored_logs::read(member, &tree, &request)
+                        .await?
+                        .ok_or(refusal)?
+                ),
+            }
+        }
+        Inspection::Manifest => json!(manifest(member, &tree, named?).await?),
     })
 }
 

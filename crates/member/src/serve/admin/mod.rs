@@ -30,6 +30,7 @@ mod refusal;
 mod replay;
 mod rollback;
 mod services;
+mod stored_logs;
 mod verdicts;
 
 pub(super) use listen::{Listener, Place};

@@ -1,9 +1,13 @@
 //! Reads logs for the engine. The cluster's thread redacts them, so their raw text goes no further.
 
 use super::{Clusters, locked};
+use crate::serve::log_stores::LogStores;
 use regraft_cluster::{Cluster, LogLines, LogQuery};
 use regraft_engine::Event;
 use regraft_engine::logs::{LogError, LogPart, LogRead, LogRequest, Tail};
+use regraft_model::ClusterName;
+use regraft_telemetry::PodNames;
+use std::sync::Arc;
 
 impl Clusters {
     /// Starts the reads of a request.
@@ -18,17 +22,52 @@ impl Clusters {
             return Some(unread);
         };
         let (cluster, engine) = (connection.cluster.clone(), self.engine.clone());
+        let stores = Arc::clone(&self.log_stores);
         let begun = connection.hand.begin(move || async move {
             let namespace = &request.workload.namespace;
-            let reads = request
-                .reads
-                .iter()
-                .map(|read| tail(&cluster, namespace, read));
+            let reads = request.reads.iter().map(|read| {
+                tail_or_stored(
+                    &cluster,
+                    &stores,
+                    (&request.target.cluster, namespace),
+                    read,
+                )
+            });
             let tails = futures::future::join_all(reads).await;
             engine.tell(Event::LogsRead { request, tails }).await;
         });
         begun.err().map(|_| unread)
     }
+}
+
+/// The store stands in if the pod is gone, its node does not answer, or regraft may not read logs.
+async fn tail_or_stored(
+    cluster: &Cluster,
+    stores: &LogStores,
+    (name, namespace): (&ClusterName, &str),
+    read: &LogRead,
+) -> Result<Tail, LogError> {
+    let unread = match tail(cluster, namespace, read).await {
+        Ok(tail) => return Ok(tail),
+        Err(unread) => unread,
+    };
+    let from = match read.part {
+        LogPart::From(ago) => Some(ago),
+        LogPart::End { .. } | LogPart::Newest => None,
+    };
+    let place = (
+        namespace,
+        PodNames::Exactly(&read.pod),
+        read.container.as_str(),
+    );
+    let stored = stores.read(name, place, from).await.map_err(|error| {
+        stores.warn(name, &error);
+        unread
+    })?;
+    stored
+        .first()
+        .and_then(|lines| Tail::parse(&lines.text))
+        .ok_or(unread)
 }
 
 async fn tail(cluster: &Cluster, namespace: &str, read: &LogRead) -> Result<Tail, LogError> {

@@ -2,15 +2,16 @@
 //!
 //! Expected flow: snapshot -> builds, changed folders first -> `Loaded`. While slow builds run, the engine gets snapshots that
 //! name them as unbuilt, and applies the other applications.
-//! Guarantees: the last snapshot of a load is whole. A commit costs no parsing of an unchanged configuration, and no look into an
-//! unchanged folder of plain manifests, or of a build that reads nothing else.
+//! Guarantees: the last snapshot of a load is whole, unless a newer head waits. A commit costs no parsing of an unchanged
+//! configuration, and no look into an unchanged folder of plain manifests, or of a build that reads nothing else.
 
+mod queue;
 #[cfg(test)]
 mod tests;
 
 use super::reload::Incomplete;
 use super::{Loaded, Reader, Worker};
-use regraft_build::Limits;
+use queue::{Progress, Turns};
 use regraft_engine::Event;
 use regraft_manifests::Builds;
 use regraft_model::config::{Application, Fleet};
@@ -19,19 +20,10 @@ use regraft_model::id::{ApplicationName, RepositoryName};
 use regraft_model::problem::Problem;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
-use regraft_process::clock;
 use regraft_render::configuration;
 use regraft_repo::{Error, Repository};
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, PoisonError};
-use std::time::Duration;
-
-/// First and longest pause between two snapshots of one load. Each costs the engine a look at all targets.
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
-const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+use std::sync::{Arc, MutexGuard, PoisonError};
 
 /// The previous load.
 pub(super) struct Previous {
@@ -40,6 +32,7 @@ pub(super) struct Previous {
     fleet: Fleet,
     problems: Vec<Problem>,
     needs: BTreeMap<ApplicationName, Needs>,
+    turns: Turns,
 }
 
 /// The inputs of a built application.
@@ -70,18 +63,19 @@ impl Build {
 
 impl Previous {
     /// Keeps the previous load while the configuration is the same.
-    fn or_parse(known: Option<Self>, repository: &RepositoryName, config: &SourceTree) -> Self {
+    fn or_parse(mut known: Option<Self>, repository: &RepositoryName, config: &SourceTree) -> Self {
         let is_same = |known: &Self| {
             let before = &known.snapshot.config;
             (&before.id, &before.unread) == (&config.id, &config.unread)
         };
-        known.filter(is_same).unwrap_or_else(|| {
+        known.take_if(|known| is_same(known)).unwrap_or_else(|| {
             let (fleet, problems) = configuration(repository, config);
             Self {
                 snapshot: Snapshot::default(),
                 fleet,
                 problems,
                 needs: BTreeMap::new(),
+                turns: known.map(|known| known.turns).unwrap_or_default(),
             }
         })
     }
@@ -92,8 +86,8 @@ impl Previous {
         snapshot: &mut Snapshot,
         recorded: &[Application],
         repository: &Repository,
-        build: impl Fn(&Application) -> Option<Build> + Sync,
-        announce: impl FnMut(&Snapshot),
+        build: impl Fn(&Application) -> Option<Build> + Send + Sync + 'static,
+        progress: Progress<'_>,
     ) -> Result<bool, Error> {
         let mut applications = Vec::new();
         for (name, application) in &self.fleet.applications {
@@ -112,10 +106,20 @@ impl Previous {
         Builds::remove_plain(repository.tree(&snapshot.revision)?, &mut applications);
         applications.sort_by_cached_key(|one| self.has_same_folder(snapshot, one));
 
-        let needs = build_all(&applications, snapshot, build, announce);
+        let needs = self
+            .turns
+            .build_all(&applications, snapshot, build, progress);
+        let unbuilt = applications
+            .iter()
+            .filter(|one| snapshot.unbuilt.contains(&one.name));
+        let unbuilt = Vec::from_iter(unbuilt.map(|one| one.path.clone()));
         let lacks_source = needs.values().any(|needs| *needs == Needs::Source);
         self.needs.extend(needs);
         self.follow(snapshot);
+        // The next load must not take them for plain manifests.
+        self.snapshot
+            .trees
+            .retain(|path, _| !unbuilt.contains(path));
         Ok(lacks_source)
     }
 
@@ -153,25 +157,44 @@ impl Worker {
         recorded.retain(|kept| !fleet.applications.contains_key(&kept.name));
 
         self.note_head(revision);
-        let (reader, progress) = (self.reader(), self.builds.fetcher.progress());
+        let (worker, own, progress) = (
+            self.clone(),
+            revision.clone(),
+            self.builds.fetcher.progress(),
+        );
         let lacks_source = previous.complete(
             &mut snapshot,
             &recorded,
             &self.repository,
-            |application| inputs(&reader, revision, application),
-            |partial| self.announce(partial),
+            move |application| {
+                let build = || inputs(&worker.reader(), &own, application);
+                worker.slow.time(&application.name, build)
+            },
+            Progress {
+                announce: &mut |partial| self.announce(partial),
+                is_outdated: &|| {
+                    self.wanted()
+                        .as_ref()
+                        .is_some_and(|wanted| wanted != revision)
+                },
+            },
         )?;
         *self.incomplete() = lacks_source.then(|| Incomplete {
             revision: revision.clone(),
             recorded,
             progress,
         });
-        if let Some(last) = &self.loaded {
+        if let Some(last) = self.loaded.as_ref().filter(|_| snapshot.unbuilt.is_empty()) {
             let loaded = Arc::new(Loaded::of(&snapshot, &previous.fleet, &previous.problems));
             *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(loaded);
         }
         *self.previous.lock().unwrap_or_else(PoisonError::into_inner) = Some(previous);
         Ok(snapshot)
+    }
+
+    /// The revision of the newest request for a load.
+    pub(super) fn wanted(&self) -> MutexGuard<'_, Option<Revision>> {
+        self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn announce(&self, snapshot: &Snapshot) {
@@ -181,55 +204,6 @@ impl Worker {
             outcome: Ok(snapshot.clone()),
         });
     }
-}
-
-/// Fills in the builds, on one thread for each helper, and announces the snapshot while some of them still run.
-fn build_all(
-    applications: &[&Application],
-    snapshot: &mut Snapshot,
-    build: impl Fn(&Application) -> Option<Build> + Sync,
-    mut announce: impl FnMut(&Snapshot),
-) -> BTreeMap<ApplicationName, Needs> {
-    let revision = snapshot.revision.clone();
-    snapshot.unbuilt = applications.iter().map(|one| one.name.clone()).collect();
-    let next = AtomicUsize::new(0);
-    let (sender, results) = mpsc::channel::<(ApplicationName, Option<Build>)>();
-    let work = |sender: mpsc::Sender<(ApplicationName, Option<Build>)>| {
-        while let Some(&application) = applications.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let ended = catch_unwind(AssertUnwindSafe(|| build(application)));
-            let ended = ended.unwrap_or_else(|_| Some(Build::failed(&revision)));
-            // The receiver outlives the threads.
-            let _ = sender.send((application.name.clone(), ended));
-        }
-    };
-    std::thread::scope(|scope| {
-        for sender in std::iter::repeat_n(sender, Limits::default().processes) {
-            scope.spawn(|| work(sender));
-        }
-        let (mut needs, mut announced) = (BTreeMap::new(), None);
-        let (mut pause, mut due) = (FIRST_PAUSE, clock::instant() + FIRST_PAUSE);
-        loop {
-            match results.recv_timeout(due.saturating_duration_since(clock::instant())) {
-                Ok((name, ended)) => {
-                    snapshot.unbuilt.remove(&name);
-                    if let Some(ended) = ended {
-                        needs.insert(name.clone(), ended.needs);
-                        snapshot.built.insert(name, ended.id);
-                    }
-                }
-                Err(RecvTimeoutError::Disconnected) => return needs,
-                Err(RecvTimeoutError::Timeout) => {}
-            }
-            if clock::instant() >= due {
-                let left = snapshot.unbuilt.len();
-                if left > 0 && announced.replace(left) != Some(left) {
-                    announce(snapshot);
-                }
-                pause = LONGEST_PAUSE.min(pause * 2);
-                due = clock::instant() + pause;
-            }
-        }
-    })
 }
 
 /// None for plain manifests.

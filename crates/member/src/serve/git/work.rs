@@ -3,7 +3,7 @@
 use regraft_engine::{BuildRequest, Event};
 use regraft_model::config::Application;
 use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, RemovalOutcome};
-use regraft_model::id::{Fence, IncidentId, RepositoryName};
+use regraft_model::id::{ApplicationName, Fence, IncidentId, RepositoryName};
 use regraft_model::plan::Edit;
 use regraft_model::source::{Commit, Revision, SourceTree};
 use regraft_remedy::TrialRequest;
@@ -97,6 +97,18 @@ impl Work {
             | Work::Commit { .. }
             | Work::TrialPush { .. }
             | Work::Remove { .. } => None,
+        }
+    }
+
+    /// The application that the engine's request builds.
+    pub(super) fn application(&self) -> Option<&ApplicationName> {
+        match self {
+            Work::Read { application, .. } | Work::History { application, .. } => {
+                Some(&application.name)
+            }
+            Work::Build(request) => Some(&request.application.name),
+            Work::Try { request, .. } => Some(&request.application.name),
+            _ => None,
         }
     }
 

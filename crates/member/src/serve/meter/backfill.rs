@@ -5,13 +5,14 @@
 
 use super::Namespaces;
 use crate::serve::engine::Engine;
+use futures::StreamExt as _;
 use regraft_engine::{Event, Moment};
 use regraft_model::config::MetricsSpec;
 use regraft_model::id::ClusterName;
 use regraft_model::measure::SCRAPES;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_process::clock;
-use regraft_telemetry::{Error, Prometheus, Range};
+use regraft_telemetry::{Error, Range, Store};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -81,7 +82,7 @@ impl Backfill {
     }
 
     /// Collects the result of the task, or starts one for the wanted namespaces that lack their history.
-    pub(super) async fn advance(&mut self, service: &Arc<Prometheus>, wanted: &Namespaces) {
+    pub(super) async fn advance(&mut self, service: &Arc<dyn Store>, wanted: &Namespaces) {
         self.collect(Duration::ZERO).await;
         // An application that has left needs its history again when it comes back.
         self.complete.retain(|namespace, applications| {
@@ -116,8 +117,12 @@ impl Backfill {
         }
     }
 
-    /// Whether all wanted applications of a namespace have their history.
+    /// Whether all wanted applications of a namespace have their history. The empty one stands for all.
     pub(super) fn is_complete(&self, namespace: &str, wanted: &Namespaces) -> bool {
+        if namespace.is_empty() {
+            let mut named = wanted.keys().filter(|name| !name.is_empty());
+            return named.all(|name| self.is_complete(name, wanted));
+        }
         let both = wanted.get(namespace).zip(self.complete.get(namespace));
         both.is_some_and(|(wanted, complete)| wanted.is_subset(complete))
     }
@@ -133,12 +138,12 @@ impl Backfill {
         (self.running, self.failed) = (None, None);
     }
 
-    fn start(&mut self, service: Arc<Prometheus>, namespaces: Namespaces, start: Timestamp) {
+    fn start(&mut self, service: Arc<dyn Store>, namespaces: Namespaces, start: Timestamp) {
         let (reply, result) = oneshot::channel();
         let (recipient, names) = (self.recipient.clone(), namespaces.keys().cloned().collect());
         let cancel = CancellationToken::new();
         clock::start(cancel.clone().run_until_cancelled_owned(async move {
-            drop(reply.send(recipient.read(&service, names, start).await));
+            drop(reply.send(recipient.read(service.as_ref(), names, start).await));
         }));
         self.running = Some(Running {
             namespaces,
@@ -181,7 +186,7 @@ impl Recipient {
     /// Hands the engine the history from `start` until now, oldest first.
     async fn read(
         &self,
-        service: &Prometheus,
+        service: &dyn Store,
         namespaces: BTreeSet<String>,
         mut start: Timestamp,
     ) -> Result<(), Stopped> {
@@ -192,19 +197,15 @@ impl Recipient {
                 step: STEP,
                 window: STEP.max(Seconds(self.spec.interval.0 * SCRAPES)),
             };
-            let mut history = service.history(namespaces.clone(), range);
+            let mut parts = service.parts(namespaces.clone(), range);
             loop {
                 // The semaphore is never closed.
                 let _turn = self.turns.acquire().await;
-                let part = history.next().await;
-                start = history.position();
-                let Some(part) = part.map_err(|error| Stopped {
-                    position: start,
-                    error,
-                })?
-                else {
+                let Some((part, position)) = parts.next().await else {
                     break;
                 };
+                start = position;
+                let part = part.map_err(|error| Stopped { position, error })?;
                 let event = Event::Measured {
                     cluster: self.cluster.clone(),
                     spec: self.spec.clone(),

@@ -4,6 +4,7 @@
 mod matchers;
 mod monitoring;
 mod stage;
+mod vendors;
 
 use regraft_testbed::HoldPoint;
 use regraft_testbed::dashboard::Visitor;
@@ -45,6 +46,11 @@ fn a_named_alert_reverts_the_release_before_it_and_its_end_verifies_that() {
     let suspect = format!("commit {} (", &release[..8]);
     assert!(incident.to_string().contains(&suspect), "{incident:#}");
     assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
+}
+
+#[test]
+fn an_alert_of_each_vendor_reverts_a_release_and_its_end_verifies_that() {
+    vendors::play();
 }
 
 impl Stage {

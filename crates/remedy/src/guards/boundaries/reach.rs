@@ -178,8 +178,10 @@ fn of_operation<'a>(
     namespaces: Option<Vec<String>>,
 ) -> Vec<Reach<'a>> {
     let mut resources: Vec<Resource> = match (&operation.task, namespaces) {
-        (Task::Drain { .. }, None) => vec![Resource::Anything],
-        (Task::Drain { .. }, Some(listed)) => listed.into_iter().map(Resource::Namespace).collect(),
+        (Task::Drain { .. } | Task::ReplaceNode { .. }, None) => vec![Resource::Anything],
+        (Task::Drain { .. } | Task::ReplaceNode { .. }, Some(listed)) => {
+            listed.into_iter().map(Resource::Namespace).collect()
+        }
         (Task::Evict { pods, .. }, _) => pods
             .iter()
             .map(|pod| Resource::Pod {

@@ -488,7 +488,8 @@ fn a_monday_may_be_as_slow_as_the_last_weekday() {
 fn files_of_the_release_are_read() {
     let shop = Shop::known(WELL);
     let bytes = shop.monitor.to_bytes();
-    let added = postcard::to_extend(&BTreeMap::from([(web(), [0_u8; 3])]), Vec::new()).unwrap();
+    let (impacts, watches) = (BTreeMap::from([(web(), [0_u8; 3])]), 0_u8);
+    let added = postcard::to_extend(&(impacts, watches), Vec::new()).unwrap();
     let released = bytes.strip_suffix(added.as_slice()).unwrap();
     assert_eq!(Monitor::from_bytes(released).unwrap().to_bytes(), bytes);
 }

@@ -3,6 +3,7 @@
 mod ahead;
 mod custom;
 mod impact;
+mod io;
 mod memory;
 mod regression;
 mod root_cause;

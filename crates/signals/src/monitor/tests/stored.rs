@@ -34,7 +34,9 @@ fn a_monitor_goes_on_from_what_it_kept() {
 
 #[test]
 fn what_no_monitor_wrote_is_refused() {
-    let bytes = World::known().monitor.to_bytes();
+    let mut world = World::known();
+    world.live(1, 1.0);
+    let bytes = world.monitor.to_bytes();
     for broken in [&b""[..], &[9], &bytes[..bytes.len() / 2]] {
         assert!(Monitor::from_bytes(broken).is_err());
     }

@@ -45,11 +45,13 @@ pub(super) async fn doctor(
         });
         (id, theirs.await)
     });
-    let (mut checks, mut rights, outside, registries, answers) = tokio::join!(
+    let has_target = |name: &_| view.assignments.keys().any(|key| key.cluster == *name);
+    let (mut checks, mut rights, outside, registries, logs, answers) = tokio::join!(
         clusters::connections(member, &view),
         clusters::rights(member, &view),
         outside::all(member, &view, !request.read_only),
         coverage::registries(member),
+        member.clusters.log_stores.checks(has_target),
         futures::future::join_all(answers)
     );
     for (id, answer) in answers {
@@ -87,6 +89,7 @@ pub(super) async fn doctor(
             .into_iter()
             .chain(outside)
             .chain(registries)
+            .chain(logs)
             .chain(coverage::applications(&view)),
     );
     read::document(member, &checks)

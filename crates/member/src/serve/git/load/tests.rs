@@ -1,14 +1,15 @@
 //! Loads of a real repository, built by the real helper.
 
-use super::{Previous, Reader};
+use super::{Previous, Progress, Reader};
 use crate::serve::git::read::whole;
 use regraft_manifests::Builds;
 use regraft_model::git::Snapshot;
 use regraft_model::{Application, ApplicationName, Revision, TreeId};
 use regraft_repo::{Config, Repository};
 use regraft_testbed::{Author, BareRepository, TestDir, WorkClone};
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 /// Ends a held build, so that a load that waits for it fails the test instead of hanging.
@@ -21,7 +22,7 @@ const KUSTOMIZATION: &str = "resources: [map.yaml]\n";
 struct World {
     person: WorkClone,
     repository: Repository,
-    builds: Builds,
+    builds: Arc<Builds>,
     previous: Option<Previous>,
     _dir: TestDir,
 }
@@ -35,7 +36,7 @@ impl World {
         let world = Self {
             person: person.unwrap(),
             repository: Repository::open(config).unwrap(),
-            builds: Builds::of_member(dir.path(), &[], BTreeMap::new(), &[]),
+            builds: Arc::new(Builds::of_member(dir.path(), &[], BTreeMap::new(), &[])),
             previous: None,
             _dir: dir,
         };
@@ -56,8 +57,22 @@ impl World {
     /// Commits the files, and loads that commit.
     fn load(
         &mut self,
-        before_build: impl Fn(&str) + Sync,
-        announce: impl FnMut(&Snapshot),
+        before_build: impl Fn(&str) + Send + Sync + 'static,
+        mut announce: impl FnMut(&Snapshot),
+    ) -> Snapshot {
+        let progress = Progress {
+            announce: &mut announce,
+            is_outdated: &|| false,
+        };
+        let snapshot = self.load_with(before_build, progress);
+        assert!(snapshot.unbuilt.is_empty(), "the last snapshot is whole");
+        snapshot
+    }
+
+    fn load_with(
+        &mut self,
+        before_build: impl Fn(&str) + Send + Sync + 'static,
+        progress: Progress<'_>,
     ) -> Snapshot {
         let revision = Revision(self.person.commit("Change").unwrap());
         let push = ["push", "--quiet", "origin", "HEAD:refs/heads/main"];
@@ -67,24 +82,27 @@ impl World {
         let name = &self.repository.config().name;
         let mut previous = Previous::or_parse(self.previous.take(), name, &snapshot.config);
         assert_eq!(previous.fleet.applications.len(), APPLICATIONS.len());
-        let reader = self.reader();
-        let build = |application: &Application| {
+        let (repository, builds) = (self.repository.clone(), Arc::clone(&self.builds));
+        let build = move |application: &Application| {
             before_build(application.name.as_str());
+            let reader = Reader {
+                repository: &repository,
+                builds: &builds,
+            };
             super::inputs(&reader, &revision, application)
         };
-        let loaded = previous.complete(&mut snapshot, &[], &self.repository, build, announce);
+        let loaded = previous.complete(&mut snapshot, &[], &self.repository, build, progress);
         assert!(!loaded.unwrap(), "no build lacks a source");
-        assert!(snapshot.unbuilt.is_empty(), "the last snapshot is whole");
         self.previous = Some(previous);
         snapshot
     }
 
     /// Loads a commit, and names the applications that it has built.
     fn rebuilt(&mut self) -> Vec<String> {
-        let names = Mutex::new(Vec::new());
-        let snapshot = self.load(|name| names.lock().unwrap().push(name.to_owned()), |_| {});
+        let (sender, names) = mpsc::channel();
+        let snapshot = self.load(move |name| sender.send(name.to_owned()).unwrap(), |_| {});
         self.check(&snapshot, &APPLICATIONS);
-        let mut names = names.into_inner().unwrap();
+        let mut names = Vec::from_iter(names.try_iter());
         names.sort();
         names
     }
@@ -140,7 +158,7 @@ fn a_held_build_delays_no_other_application_and_is_named_as_unbuilt() {
             unbuilt.map(ApplicationName::as_str).eq(["first"])
         };
         let last = world.load(
-            |name| {
+            move |name| {
                 if name == "first" {
                     let _ = released.lock().unwrap().recv_timeout(GIVE_UP_AFTER);
                 }
@@ -161,6 +179,35 @@ fn a_held_build_delays_no_other_application_and_is_named_as_unbuilt() {
             world.check(snapshot, &APPLICATIONS);
         }
     }
+}
+
+#[test]
+fn a_newer_head_overtakes_a_held_build_which_runs_only_once_at_a_time() {
+    let mut world = World::new();
+    let (release, released) = mpsc::channel::<()>();
+    let (released, (starts, started)) = (Arc::new(Mutex::new(released)), mpsc::channel());
+    for value in ["two", "three", "four"] {
+        world.write("own/map.yaml", &map(value));
+        let (released, starts) = (Arc::clone(&released), starts.clone());
+        let hold = move |name: &str| {
+            if name == "first" {
+                starts.send(()).unwrap();
+                let _ = released.lock().unwrap().recv_timeout(GIVE_UP_AFTER);
+            }
+        };
+        let lacks_one = Cell::new(false);
+        let progress = Progress {
+            announce: &mut |partial| lacks_one.set(partial.unbuilt.len() == 1),
+            is_outdated: &|| lacks_one.get(),
+        };
+        let snapshot = world.load_with(hold, progress);
+        assert_eq!(snapshot.unbuilt, ["first".into()].into());
+        world.check(&snapshot, &APPLICATIONS);
+    }
+    release.send(()).unwrap();
+    world.write("notes.txt", "No application reads this.");
+    assert_eq!(world.rebuilt(), ["first", "overlay"]);
+    assert_eq!(started.try_iter().count(), 1);
 }
 
 #[test]

@@ -1,0 +1,115 @@
+//! The log store of each cluster. It stands in for a kubelet that has no log of a pod, or does not answer.
+//!
+//! Guarantees: few searches run at a time, and each is bounded in time. Their text is not redacted yet.
+
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use regraft_api::{Check, CheckResult};
+use regraft_config::LogStoreAccess;
+use regraft_model::{ClusterName, Seconds, Timestamp};
+use regraft_process::clock;
+use regraft_process::failure::chain;
+use regraft_telemetry::{End, LogSearch, LogStore, PodNames, StoredLines, direct};
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+
+/// Most searches at the same time.
+const MAX_IN_FLIGHT: usize = 8;
+/// Time for one search, with its wait for its turn.
+const SEARCH_WITHIN: Duration = Duration::from_secs(10);
+/// The last lines of a pod are at most this old. Without a start, a store would search every index.
+const MAX_AGE: Seconds = Seconds(7 * 24 * 3600);
+
+pub(super) struct LogStores {
+    configured: BTreeMap<ClusterName, LogStoreAccess>,
+    in_flight: Semaphore,
+    warnings: DefaultDirectRateLimiter,
+}
+
+impl LogStores {
+    pub(super) fn new(configured: BTreeMap<ClusterName, LogStoreAccess>) -> Self {
+        Self {
+            configured,
+            in_flight: Semaphore::new(MAX_IN_FLIGHT),
+            warnings: RateLimiter::direct(Quota::per_minute(NonZeroU32::MIN)),
+        }
+    }
+
+    /// The store of a cluster, with the current password. Must be called inside a runtime.
+    pub(super) fn of(&self, cluster: &ClusterName) -> Result<Option<LogStore>, String> {
+        let Some(LogStoreAccess {
+            service,
+            index,
+            fields,
+        }) = self.configured.get(cluster)
+        else {
+            return Ok(None);
+        };
+        let credentials = service.credentials().map_err(|error| chain(&error))?;
+        let ask = direct(&service.url, &credentials).map_err(|error| error.to_string())?;
+        Ok(Some(LogStore::new(ask, &service.url, index, fields)))
+    }
+
+    /// Tries each store, for `regraft doctor`.
+    pub(super) async fn checks(&self, is_known: impl Fn(&ClusterName) -> bool) -> Vec<Check> {
+        let is_known = &is_known;
+        let check = |cluster| async move {
+            let failed =
+                |why, next| Check::problem(CheckResult::Failed, ("logs", cluster), why, next);
+            if !is_known(cluster) {
+                let why = "a log store is for this cluster, which has no application".to_owned();
+                return failed(why, "correct `cluster` in `logStores`");
+            }
+            let any = ("kube-system", PodNames::Beginning("k"), "");
+            match self.read(cluster, any, Some(Seconds(60))).await {
+                Ok(_) => Check::ok("logs", cluster, "its log store answers a search"),
+                Err(why) => failed(why, "check `logStores`"),
+            }
+        };
+        futures::future::join_all(self.configured.keys().map(check)).await
+    }
+
+    /// Logs a failed search, but not each of many.
+    pub(super) fn warn(&self, cluster: &ClusterName, error: &str) {
+        if self.warnings.check().is_ok() {
+            tracing::warn!(%cluster, error, next = "run `regraft doctor`", "cannot read a stored log");
+        }
+    }
+
+    /// The first lines from so long ago on, or else the last ones. Empty without a store.
+    pub(super) async fn read(
+        &self,
+        cluster: &ClusterName,
+        (namespace, pods, container): (&str, PodNames<'_>, &str),
+        from: Option<Seconds>,
+    ) -> Result<Vec<StoredLines>, String> {
+        let now = clock::now();
+        let search = LogSearch {
+            namespace,
+            pods,
+            container,
+            period: (Timestamp(now.0 - from.unwrap_or(MAX_AGE).as_millis()), now),
+            end: from.map_or(End::Newest, |_| End::Oldest),
+        };
+        let searching = async {
+            let _permit = self.in_flight.acquire().await;
+            match self.of(cluster)? {
+                Some(store) => store
+                    .search(search)
+                    .await
+                    .map_err(|error| error.to_string()),
+                None => Ok(Vec::new()),
+            }
+        };
+        let late = |_| {
+            format!(
+                "the log store has not answered within {} s",
+                SEARCH_WITHIN.as_secs()
+            )
+        };
+        tokio::time::timeout(SEARCH_WITHIN, searching)
+            .await
+            .map_err(late)?
+    }
+}

@@ -1,0 +1,82 @@
+//! Pods whose lines only a real OpenSearch has, with its default mapping. The play writes them as Fluent Bit does.
+
+use crate::shop::{Setup, Shop, WEB, deployment, post};
+use regraft_model::Timestamp;
+use regraft_testbed::{OpenSearch, TestDir, unix_time_ms};
+use serde_json::json;
+use std::sync::Mutex;
+
+/// Ten seconds of one pod. An error is new only if the old log reaches far enough back to have shown it.
+const OLD_LINES: usize = 40;
+
+#[test]
+#[ignore = "needs OpenSearch"]
+fn stored_errors_revert_a_release_and_outlive_its_pods() {
+    let dir = TestDir::new("log-store").unwrap();
+    let store_dir = TestDir::new("log-store-data").unwrap();
+    let store = OpenSearch::start(store_dir.path()).unwrap();
+    let ship = |namespace: &str, pod: &str, log: &str| {
+        let record = json!({"@timestamp": Timestamp(unix_time_ms()).to_rfc3339(), "stream": "stdout", "log": log,
+            "kubernetes": {"namespace_name": namespace, "pod_name": pod, "container_name": "main", "labels": {"app": "web"}}});
+        post(
+            &store.url(),
+            "/logstash-2026.01.01/_doc",
+            &record.to_string(),
+        );
+    };
+    let files = [(WEB, deployment("web", json!({})))];
+    let setup = Setup {
+        policy: json!({"verifyFor": "15s"}),
+        member: json!({"logStores": [{"cluster": "east", "url": store.url()}]}),
+        files: &files,
+        ..Setup::default()
+    };
+    let shop = Shop::start(dir, setup);
+    let bad_pod = Mutex::new(String::new());
+    let serve = |pods: Vec<(String, bool)>| {
+        for (pod, is_bad) in pods {
+            ship("default", &pod, "level=info msg=\"took a job\"");
+            // A store splits this name into the same word, and another.
+            ship(
+                "default-staging",
+                &pod,
+                "level=error msg=\"of another team\"",
+            );
+            if is_bad {
+                ship(
+                    "default",
+                    &pod,
+                    "level=error msg=\"cannot save the job\" password=hunter2hunter2",
+                );
+                *bad_pod.lock().unwrap() = pod;
+            }
+        }
+    };
+    shop.beside(serve, || {
+        let has_lines = || {
+            let log = shop.fleet.ask(1, &["logs", "shop"]);
+            let log = log.map_err(|error| error.to_string())?;
+            (log.lines().count() >= OLD_LINES).then_some(()).ok_or(log)
+        };
+        regraft_testbed::wait::until("the store has lines", crate::shop::BOUND, has_lines).unwrap();
+        shop.a_bad_release_is_reverted();
+    });
+
+    let report = shop.fleet.ask(1, &["doctor", "--read-only"]).unwrap();
+    assert!(report.contains("its log store answers"), "{report}");
+    let pod = bad_pod.into_inner().unwrap();
+    assert!(shop.pods().iter().all(|(name, _)| *name != pod));
+    let log = shop.fleet.ask(1, &["logs", "shop", &pod]).unwrap();
+    assert!(
+        log.contains("cannot save the job")
+            && !log.contains("hunter2")
+            && !log.contains("another team"),
+        "{log}"
+    );
+    for name in ["web-*", "web\" OR *", "other-5d4f9-x2k9p"] {
+        assert!(
+            shop.fleet.ask(1, &["logs", "shop", name]).is_err(),
+            "{name}"
+        );
+    }
+}

@@ -1,0 +1,323 @@
+//! Reads the lines of pods from Elasticsearch or OpenSearch, by the fields that Fluentd and Fluent Bit write.
+//!
+//! Guarantees: a search gives at most [`MAX_LINES`], and only lines of the namespace and the pods that it names. Names are
+//! values in a JSON query, never part of a query string. The text is not redacted. Errors: a partial answer is one.
+
+use crate::ask::{Ask, escaped};
+use regraft_model::Timestamp;
+use regraft_model::text::{one_line, redact, truncate};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+
+/// As many as regraft reads of a kubelet.
+const MAX_LINES: usize = 500;
+/// Most bytes of a store's own words in an error.
+const MAX_SAID_BYTES: usize = 300;
+const TIME: &str = "@timestamp";
+/// The fields that shippers add to a program's own.
+const ENVELOPE: [&str; 8] = [
+    TIME,
+    "time",
+    "kubernetes",
+    "docker",
+    "stream",
+    "logtag",
+    "_p",
+    "tag",
+];
+
+/// The indices with the lines of one cluster.
+#[derive(Clone)]
+pub struct LogStore {
+    ask: Ask,
+    url: String,
+    index: String,
+    fields: BTreeMap<String, String>,
+}
+
+/// Which lines to read.
+#[derive(Clone, Copy, Debug)]
+pub struct LogSearch<'a> {
+    /// The namespace of the pods.
+    pub namespace: &'a str,
+    /// The pods.
+    pub pods: PodNames<'a>,
+    /// The container; empty for all.
+    pub container: &'a str,
+    /// The time of the lines, with both ends.
+    pub period: (Timestamp, Timestamp),
+    /// Which lines to keep if there are too many.
+    pub end: End,
+}
+
+/// One pod, or several.
+#[derive(Clone, Copy, Debug)]
+pub enum PodNames<'a> {
+    /// The pod with this name.
+    Exactly(&'a str),
+    /// All whose names begin like this.
+    Beginning(&'a str),
+}
+
+/// One end of a period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum End {
+    /// The first lines.
+    Oldest,
+    /// The last lines.
+    Newest,
+}
+
+/// The lines of one container.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredLines {
+    /// The name of its pod.
+    pub pod: String,
+    /// Its name.
+    pub container: String,
+    /// Oldest first. Each line begins with its time, as those of a kubelet do.
+    pub text: String,
+    /// Whether the search met its bound.
+    pub is_cut: bool,
+}
+
+/// Why a store gave no lines.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the log store {url} {what}")]
+pub struct LogStoreError {
+    url: String,
+    what: String,
+}
+
+impl LogStore {
+    /// `index` may have commas and wildcards. `fields` select the cluster, if the indices hold several.
+    pub fn new(ask: Ask, url: &str, index: &str, fields: &BTreeMap<String, String>) -> Self {
+        Self {
+            ask,
+            url: url.to_owned(),
+            index: index.to_owned(),
+            fields: fields.clone(),
+        }
+    }
+
+    /// The same store, with its requests passed through `wrap`.
+    #[must_use]
+    pub fn through(mut self, wrap: impl FnOnce(Ask) -> Ask) -> Self {
+        self.ask = wrap(self.ask);
+        self
+    }
+
+    /// The containers that have lines. The one with the first line from the wanted end comes first.
+    ///
+    /// # Errors
+    /// The store does not answer, refuses, or has not searched all of its shards.
+    pub async fn search(&self, search: LogSearch<'_>) -> Result<Vec<StoredLines>, LogStoreError> {
+        let failed = |what: String| LogStoreError {
+            url: self.url.clone(),
+            what: truncate(&one_line(&redact(&what)), MAX_SAID_BYTES),
+        };
+        let path = format!(
+            "/{}/_search?ignore_unavailable=true&source_content_type=application%2Fjson&source={}",
+            escaped(&self.index),
+            escaped(&self.query(search).to_string())
+        );
+        let body = (self.ask)(path).await;
+        let body = body.map_err(|error| failed(format!("gives no lines: {error}")))?;
+        let mut answer: Value = serde_json::from_slice(&body).unwrap_or_default();
+        if answer["timed_out"] == true || answer["_shards"]["failed"].as_u64() > Some(0) {
+            return Err(failed(
+                "has not searched all shards; check its health".to_owned(),
+            ));
+        }
+        if answer["_shards"]["total"] == 0 {
+            return Err(failed(format!(
+                "has no index `{}`; correct `index`",
+                self.index
+            )));
+        }
+        match answer.pointer_mut("/hits/hits").map(Value::take) {
+            Some(Value::Array(hits)) => Ok(by_container(search, self.without_own_fields(hits))),
+            _ => Err(failed(
+                "answers unlike Elasticsearch; correct `url`".to_owned(),
+            )),
+        }
+    }
+
+    /// The fields that select the cluster are no part of a line.
+    fn without_own_fields(&self, mut hits: Vec<Value>) -> Vec<Value> {
+        let records = hits
+            .iter_mut()
+            .filter_map(|hit| hit.get_mut("_source")?.as_object_mut());
+        records.for_each(|record| record.retain(|field, _| !self.fields.contains_key(field)));
+        hits
+    }
+
+    fn query(&self, search: LogSearch<'_>) -> Value {
+        let (from, until) = search.period;
+        let mut filters = vec![
+            json!({"range": {TIME: {"gte": from.0, "lte": until.0, "format": "epoch_millis"}}}),
+            whole("term", "kubernetes.namespace_name", search.namespace),
+            match search.pods {
+                PodNames::Exactly(name) => whole("term", "kubernetes.pod_name", name),
+                PodNames::Beginning(start) => whole("prefix", "kubernetes.pod_name", start),
+            },
+        ];
+        if !search.container.is_empty() {
+            filters.push(whole("term", "kubernetes.container_name", search.container));
+        }
+        filters.extend(
+            self.fields
+                .iter()
+                .map(|(field, value)| whole("term", field, value)),
+        );
+        let order = if search.end == End::Oldest {
+            "asc"
+        } else {
+            "desc"
+        };
+        json!({
+            "size": MAX_LINES,
+            "track_total_hits": false,
+            "_source": {"excludes": ["kubernetes.*labels", "kubernetes.annotations"]},
+            "sort": [{TIME: {"order": order, "unmapped_type": "date"}}],
+            "query": {"bool": {"filter": filters}},
+        })
+    }
+}
+
+/// Compares the whole value of a field. Without a template, a store splits a text into words, and keeps it whole in `keyword`.
+fn whole(comparison: &str, field: &str, value: &str) -> Value {
+    let keyword = format!("{field}.keyword");
+    let own =
+        json!({"filter": {comparison: {field: value}}, "must_not": {"exists": {"field": keyword}}});
+    json!({"bool": {"should": [{comparison: {keyword: value}}, {"bool": own}]}})
+}
+
+fn by_container(search: LogSearch<'_>, hits: Vec<Value>) -> Vec<StoredLines> {
+    let is_cut = hits.len() >= MAX_LINES;
+    let mut all: Vec<((String, String), Vec<String>)> = Vec::new();
+    for (place, line) in hits
+        .into_iter()
+        .take(MAX_LINES)
+        .filter_map(|hit| line_of(search, hit))
+    {
+        match all.iter_mut().find(|(known, _)| *known == place) {
+            Some((_, lines)) => lines.push(line),
+            None => all.push((place, vec![line])),
+        }
+    }
+    let joined = |((pod, container), mut lines): ((String, String), Vec<String>)| {
+        if search.end == End::Newest {
+            lines.reverse();
+        }
+        StoredLines {
+            pod,
+            container,
+            text: lines.concat(),
+            is_cut,
+        }
+    };
+    all.into_iter().map(joined).collect()
+}
+
+/// The pod and the container of a hit, and its stamped lines. A field that is only a text also matches by single words.
+fn line_of(search: LogSearch<'_>, mut hit: Value) -> Option<((String, String), String)> {
+    let Value::Object(record) = hit.get_mut("_source")?.take() else {
+        return None;
+    };
+    let name = |field: &str| Some(record.get("kubernetes")?[field].as_str()?.to_owned());
+    let (pod, container) = (
+        name("pod_name")?,
+        name("container_name").unwrap_or_default(),
+    );
+    let is_wanted = name("namespace_name")? == search.namespace
+        && ["", container.as_str()].contains(&search.container)
+        && match search.pods {
+            PodNames::Exactly(name) => pod == name,
+            PodNames::Beginning(start) => pod.starts_with(start),
+        };
+    let at = Timestamp(hit["sort"][0].as_i64()?);
+    let written = record.get(TIME).and_then(Value::as_str);
+    let at = written.and_then(Timestamp::parse_rfc3339).unwrap_or(at);
+    let stamp = at.to_rfc3339();
+    let text = text_of(record);
+    let lines = text.lines().map(|line| format!("{stamp} {line}\n"));
+    is_wanted.then(|| ((pod, container), lines.collect()))
+}
+
+/// The line as the program printed it. A shipper may have put the fields of a JSON line in its place.
+fn text_of(mut record: Map<String, Value>) -> String {
+    record.retain(|field, _| !ENVELOPE.contains(&field.as_str()));
+    let message = record.get("message").filter(|_| record.len() == 1);
+    match record.get("log").or(message).and_then(Value::as_str) {
+        Some(text) => text.to_owned(),
+        None => Value::Object(record).to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt as _;
+    use std::sync::Arc;
+
+    async fn check(answer: Value) -> Result<Vec<String>, String> {
+        let ask: Ask = Arc::new(move |_| std::future::ready(Ok(answer.to_string().into())).boxed());
+        let search = LogSearch {
+            namespace: "shop",
+            pods: PodNames::Exactly("web"),
+            container: "",
+            period: Default::default(),
+            end: End::Newest,
+        };
+        let found = LogStore::new(ask, "http://logs", "logs-*", &BTreeMap::new())
+            .search(search)
+            .await;
+        let found = found.map_err(|error| error.to_string())?;
+        Ok(found.into_iter().map(|lines| lines.text).collect())
+    }
+
+    #[tokio::test]
+    async fn only_the_named_pods_lines_come_as_they_were_printed() {
+        let hit = |namespace: &str, at: i64, mut record: Value| {
+            record["kubernetes"] =
+                json!({"namespace_name": namespace, "pod_name": "web", "container_name": "main"});
+            record["stream"] = "stdout".into();
+            json!({"_source": record, "sort": [at]})
+        };
+        let hits = [
+            hit("shop-staging", 4000, json!({"log": "of another team"})),
+            hit("shop", 3000, json!({"level": "error", "message": "merged"})),
+            hit("shop", 2000, json!({"message": "two\nlines"})),
+            hit("shop", 1005, json!({"log": "plain\n"})),
+        ];
+        let expected = "1970-01-01T00:00:01.005Z plain\n1970-01-01T00:00:02.000Z two\n1970-01-01T00:00:02.000Z lines\n\
+            1970-01-01T00:00:03.000Z {\"level\":\"error\",\"message\":\"merged\"}\n";
+        assert_eq!(
+            check(json!({"hits": {"hits": hits}})).await.unwrap(),
+            [expected]
+        );
+    }
+
+    #[tokio::test]
+    async fn a_partial_or_foreign_answer_is_an_error_with_a_next_action() {
+        for (answer, expected) in [
+            (
+                json!({"timed_out": true, "hits": {"hits": []}}),
+                "check its health",
+            ),
+            (
+                json!({"_shards": {"total": 2, "failed": 1}, "hits": {"hits": []}}),
+                "check its health",
+            ),
+            (
+                json!({"_shards": {"total": 0}, "hits": {"hits": []}}),
+                "has no index `logs-*`",
+            ),
+            (json!("<html>"), "correct `url`"),
+        ] {
+            let error = check(answer).await.unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
