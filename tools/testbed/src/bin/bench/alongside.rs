@@ -301,7 +301,16 @@ fn usage(regraft: &Installation) -> Result<Usage> {
         sum.resident_bytes += child.resident_bytes;
         sum.cpu_s += child.cpu_s;
     }
+    sum.cpu_s += cpu_s_of_ended_children(member.pid().context("the member ended")?)?;
     Ok(sum)
+}
+
+/// An idle builder exits. The kernel then adds its time to its parent's `cutime` and `cstime`, in hundredths of a second.
+fn cpu_s_of_ended_children(pid: u32) -> Result<f64> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
+    let (_, fields) = stat.rsplit_once(") ").context("`stat` names no program")?;
+    let ticks = fields.split(' ').skip(13).take(2).map(str::parse::<f64>);
+    Ok(ticks.sum::<Result<f64, _>>()? / 100.0)
 }
 
 fn name(number: u32) -> String {

@@ -53,7 +53,7 @@ enum What {
         #[command(flatten)]
         shape: fleet::Shape,
         /// How often all of it is measured, on a new cluster each time
-        #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
         rounds: u32,
     },
     /// One repository with very many applications, and with a tenth of them

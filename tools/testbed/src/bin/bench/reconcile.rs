@@ -43,6 +43,8 @@ struct Bench {
     regraft: Installation,
     /// Longest wait for a step.
     bound: Duration,
+    /// The most that the build helpers took in any step. They exit when they are idle.
+    helpers_peak_mib: f64,
 }
 
 /// What one step of a round took.
@@ -79,12 +81,20 @@ pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
     for round in 1..=rounds {
         let dir = dir.join(format!("round-{round}"));
         std::fs::create_dir(&dir)?;
-        measured.extend(server_alone(&dir.join("alone"), apps)?);
+        // The sides take turns at going first: the second finds a warm cache, and a disk that still writes.
+        let is_regraft_first = (rounds - round) % 2 == 1;
+        if !is_regraft_first {
+            measured.extend(server_alone(&dir.join("alone"), apps)?);
+        }
         let mut bench = Bench::start(&dir, apps)?;
         measured.extend(bench.round(shape)?);
         if round == rounds {
             print_medians(&measured, rounds);
             bench.idle(shape)?;
+        }
+        drop(bench);
+        if is_regraft_first {
+            measured.extend(server_alone(&dir.join("alone"), apps)?);
         }
     }
     Ok(())
@@ -230,6 +240,7 @@ impl Bench {
             person,
             regraft,
             bound: step_bound(apps),
+            helpers_peak_mib: 0.0,
         })
     }
 
@@ -241,6 +252,9 @@ impl Bench {
     ) -> Result<Figure> {
         let meter = cause(self)?;
         done(self).with_context(|| title.to_owned())?;
+        let helpers = self.regraft.member(1)?.usage_of_children();
+        let peak: f64 = helpers.iter().map(peak_mib).sum();
+        self.helpers_peak_mib = self.helpers_peak_mib.max(peak);
         self.settle()?;
         let seconds = self.cluster.regraft_requests(meter.mark)?.last_write_s;
         let figure = self.print(title, seconds, &meter)?;
@@ -379,8 +393,7 @@ impl Bench {
     }
 
     fn idle(&mut self, shape: Shape) -> Result<()> {
-        let helpers = self.regraft.member(1)?.usage_of_children();
-        let peak: f64 = helpers.iter().map(peak_mib).sum();
+        let peak = self.helpers_peak_mib;
         println!("regraft-builder: {peak:.0} MiB at its peak\n");
         if shape.config_maps > 0 {
             fleet::write_config_maps(&self.person, shape)?;
@@ -390,12 +403,26 @@ impl Bench {
         }
         // The cluster's own controllers are still busy with the steps before.
         self.wait_for_all("health", "Healthy")?;
+        // A member looks at each release again within a minute, and its helpers exit meanwhile.
+        let member = self.regraft.member(1)?;
+        idle::a_minute(|| member.check())?;
         let meter = self.meter()?;
         let member = self.regraft.member(1)?;
         let seconds = idle::a_minute(|| member.check())?;
+        let helpers = member.usage_of_children();
         let (requests, member, _) = self.since(&meter)?;
         self.print("idle", seconds, &meter)?;
-        println!("\nidle: {} writes", requests.writes);
+        let bytes: u64 = helpers
+            .iter()
+            .chain([&member])
+            .map(|it| it.resident_bytes)
+            .sum();
+        println!(
+            "\nidle: {} writes; the member and {} helpers have {} MiB",
+            requests.writes,
+            helpers.len(),
+            bytes >> 20
+        );
         ensure!(
             requests.writes == 0,
             "regraft wrote while nothing was to do: {:?}",
@@ -454,7 +481,7 @@ impl Bench {
     }
 }
 
-/// The medians of all rounds, and how the first apply compares with the server alone in the same round.
+/// The medians of all rounds, and how regraft's compare with those of the server alone.
 fn print_medians(figures: &[Figure], rounds: u32) {
     println!(
         "\n{:<28} {:>8} {:>11} {:>11} {:>9}",
@@ -496,8 +523,7 @@ fn print_medians(figures: &[Figure], rounds: u32) {
         (EVERY_IMAGE, IMAGES_ALONE, "dry runs and writes"),
         (EVERY_IMAGE, WRITES_ALONE, "the writes alone"),
     ] {
-        let ratios = seconds(ours).zip(seconds(alone));
-        let ratio = median(ratios.map(|(ours, alone)| ours / alone).collect());
+        let ratio = median(seconds(ours).collect()) / median(seconds(alone).collect());
         println!("{ours}: {ratio:.2} times the API server's own time for {requests}");
     }
 }
