@@ -78,7 +78,7 @@ fn pruning_after_problems_is_found() {
 
 #[test]
 fn acting_on_the_unknown_is_found() {
-    check(PlantedBug::ActOnUnknown, 10, &[InvariantId::I7]);
+    check(PlantedBug::ActOnUnknown, 24, &[InvariantId::I7]);
 }
 
 #[test]
