@@ -137,10 +137,11 @@ impl Backends<'_> {
         let (key, splits) = (route.key(), splits(route, &self.rendered.objects));
         let backends = || splits.iter().flat_map(|split| &split.backends);
         let workloads = backends().filter_map(|backend| backend.workload.as_ref());
-        // Flagger owns the routes that it writes. Beside a deployer, no route is watched, and its Canary shows that.
+        // Flagger owns the routes that it writes. Beside a deployer, regraft watches no route, and relies on the Canary.
         let is_owned = match self.observed.live.get(&key) {
             Some(live) => live.controller().is_some(),
-            None => self.status.deployer.as_ref().map(|_| false)?,
+            None if self.status.deployer.is_some() => false,
+            None => return None,
         };
         let is_suspect = self
             .status

@@ -211,6 +211,23 @@ fn a_newer_head_overtakes_a_held_build_which_runs_only_once_at_a_time() {
 }
 
 #[test]
+fn a_newer_head_overtakes_more_held_builds_than_there_are_helpers() {
+    let mut world = World::new();
+    let (_release, released) = mpsc::channel::<()>();
+    let released = Mutex::new(released);
+    let hold = move |_: &str| {
+        let _ = released.lock().unwrap().recv_timeout(GIVE_UP_AFTER);
+    };
+    let progress = Progress {
+        announce: &mut |_| {},
+        is_outdated: &|| true,
+    };
+    let snapshot = world.load_with(hold, progress);
+    let held = ["first", "overlay", "own"].map(ApplicationName::from);
+    assert_eq!(snapshot.unbuilt, held.into());
+}
+
+#[test]
 fn a_load_builds_only_the_applications_that_a_commit_may_have_changed() {
     let mut world = World::new();
     assert_eq!(world.rebuilt(), ["first", "overlay", "own"]);
