@@ -8,7 +8,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::incident::Repair;
 use regraft_model::operation::{Incarnation, Operation, Progress, marked_for};
 use regraft_model::plan::Delivery;
-use regraft_model::{Application, Incident, Object, Timestamp};
+use regraft_model::{Application, Incident, Object, SignalClass, Timestamp};
 use std::collections::BTreeSet;
 
 /// One target at one moment.
@@ -66,6 +66,12 @@ impl<'a> TargetContext<'a> {
         let is_pushed =
             plans.any(|plan| plan.id.as_str() == operation.name && plan.delivery == Delivery::Push);
         (!incident.is_open() && (is_pushed || self.origin(operation).is_some())).then_some(incident)
+    }
+
+    /// The signal that an operation answers. Its incident may not have seen its merge.
+    pub(super) fn cause(&self, operation: &Operation) -> Option<SignalClass> {
+        let incident = self.target.state.incidents.get(&operation.incident()?)?;
+        incident.class.signal()
     }
 
     /// The incident that committed an operation, with its commit.

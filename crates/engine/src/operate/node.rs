@@ -63,9 +63,7 @@ pub(super) fn replace(context: &OperationContext<'_>, node: &Incarnation) -> Wor
         machine,
     };
     let is_deleted = site.runner.result(&context.operation().name, &act) == Some(Ok(()));
-    let class = site
-        .origin(context.operation())
-        .and_then(|(incident, _)| incident.class.signal());
+    let class = site.cause(context.operation());
     if is_deleted || is_terminating(live) {
         Work::InProgress(Vec::new(), waits)
     } else if class == Some(SignalClass::NodeNotReady) && has_condition(live, "Ready") {

@@ -33,11 +33,8 @@ pub(super) fn is_calm(context: &OperationContext<'_>) -> bool {
                 return true;
             };
             // A bad node reports itself as healthy, so only a person can tell that it is repaired.
-            let class = site
-                .origin(operation)
-                .and_then(|(incident, _)| incident.class.signal());
             let is_observable = matches!(
-                class,
+                site.cause(operation),
                 Some(SignalClass::NodePressure | SignalClass::NodeNotReady)
             );
             !context.has_marked(node) || (is_observable && is_healthy(node))

@@ -94,3 +94,17 @@ fn the_replacement_follows_a_cordon_that_a_person_has_retried() {
     });
     replace(&mut world, "b");
 }
+
+#[test]
+fn a_merge_after_the_node_has_recovered_deletes_nothing() {
+    let mut world = start();
+    take_down(&mut world, "b");
+    world.until(|world| newest(world).is_some_and(|it| it.phase == Phase::Proposed));
+    let ready = json!({"type": "Ready", "status": "True"});
+    world.patch("b", &json!({"status": {"conditions": [ready]}}));
+    world.until(|world| world.incidents().iter().all(|it| !it.is_open()));
+    let proposal = world.git.proposals().pop().unwrap();
+    world.merge(&proposal);
+    world.wait(30);
+    assert!(world.cluster.object("b").is_some());
+}
