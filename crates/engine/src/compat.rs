@@ -40,8 +40,6 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
     let mut fleet = fleet.clone();
     for application in fleet.applications.values_mut() {
         downgrade_policy(state, &mut application.policy);
-        let rules = &mut application.policy.playbook.rules;
-        rules.retain(|rule| rule.issue != Issue::FailingBackend);
     }
     remove_unknown_actions(state, &mut fleet);
     if state.supports(Feature::Impact) {
@@ -89,12 +87,6 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
 }
 
 fn remove_unknown_actions(state: &MemberState, fleet: &mut Fleet) {
-    let applications = fleet.applications.values_mut();
-    let rules = applications.flat_map(|application| &mut application.policy.playbook.rules);
-    // Without its rule, the issue would get the shipped actions.
-    for rule in rules.filter(|rule| !state.knows(rule.action)) {
-        rule.action = Remedy::NotifyOncall;
-    }
     fleet
         .operations
         .retain(|_, operation| state.knows(operation.task.remedy()));
@@ -111,6 +103,12 @@ pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
     if !state.supports(Feature::Serving) {
         policy.downgrades = Downgrades::default();
         policy.hold_bad_versions = false;
+        let rules = &mut policy.playbook.rules;
+        rules.retain(|rule| rule.issue != Issue::FailingBackend);
+        // Without its rule, the issue would get the shipped actions.
+        for rule in rules.iter_mut().filter(|rule| !state.knows(rule.action)) {
+            rule.action = Remedy::NotifyOncall;
+        }
     }
 }
 
