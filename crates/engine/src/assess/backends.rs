@@ -171,11 +171,12 @@ impl Backends<'_> {
         });
         let weights =
             Some(Vec::from_iter(shifts)).filter(|weights| weights.len() <= MAX_WEIGHTS)?;
-        let first = weights.first()?;
-        let failing = backends()
-            .find(|backend| backend.field == first.field)?
-            .workload
-            .as_ref()?;
+        let drained = weights.iter().filter(|change| change.to == 0);
+        let drained = Vec::from_iter(drained.filter_map(|change| {
+            let backend = backends().find(|backend| backend.field == change.field)?;
+            backend.workload.as_ref()
+        }));
+        let failing = *drained.first()?;
         let evidence = format!(
             "another backend is well, but {} fails: {}",
             failing.name,
@@ -190,11 +191,10 @@ impl Backends<'_> {
             ..Signal::new(&key, SignalClass::FailingBackend, self.target.now, evidence)
         };
         facts::WEIGHTS.set(&mut signal, weights);
+        let has_no_pod = |workload| self.has_ready_pod(workload) == Some(false);
         facts::HAD_NO_POD.set(
             &mut signal,
-            self.has_ready_pod(failing)
-                .is_some_and(|has| !has)
-                .then_some(true),
+            drained.into_iter().all(has_no_pod).then_some(true),
         );
         Some(signal)
     }

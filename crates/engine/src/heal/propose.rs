@@ -17,7 +17,7 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery, Rejected};
 use regraft_model::text::counted;
 use regraft_model::{
-    BranchName, FailureClass, Guard, Incident, Plan, Revision, StepReason, Timestamp,
+    BranchName, FailureClass, Guard, Incident, Plan, Remedy, Revision, StepReason, Timestamp,
 };
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
@@ -135,6 +135,9 @@ impl Remediation {
             Decision::Act(newer) if is_proven && newer.delivery == Delivery::Push => {
                 self.push_proposal(step, plan, newer)
             }
+            Decision::Act(newer) if moves_other_weights(plan, &newer) => {
+                Some(replan("other backends of the route fail now"))
+            }
             Decision::Act(newer) => yield_to(step.incident, plan, newer),
             _ => None,
         }
@@ -222,6 +225,13 @@ fn is_harm_confirmed(step: &Step<'_>) -> bool {
             .is_some_and(|result| result.guard == Guard::Evidence)
         && objections.next().is_none()
         && outages.any(|outage| outage.is_confirmed() && outage.accuses(&incident.application))
+}
+
+/// Whether a merge of the proposal could send requests to a backend that fails by now.
+fn moves_other_weights(proposal: &Plan, newer: &Plan) -> bool {
+    proposal.action.remedy() == Some(Remedy::ShiftTraffic)
+        && newer.action.subject() == proposal.action.subject()
+        && newer.diff_hash != proposal.diff_hash
 }
 
 /// Keeps a proposal for one workload from blocking the repair of another. The incident ends with its id and branch, so that an

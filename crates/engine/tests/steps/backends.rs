@@ -170,3 +170,24 @@ fn flagger_keeps_the_route_of_its_target_and_that_with_its_name() {
         );
     }
 }
+
+#[test]
+fn a_proposal_follows_a_second_backend_that_fails() {
+    let [(name, two)] = site(1, [40, 30]);
+    let three = format!(
+        "{two}        - {{name: red, weight: 30}}\n---\n{}",
+        server("red", 1, "")
+    );
+    let mut world = Services::with("auto", "", &[(name, three)]);
+    world.crash("green", "disk error");
+    world.wait(30);
+    world.crash("red", "disk error");
+    world.wait(60);
+    let proposal = world.git.proposals().pop().unwrap();
+    world.merge(&proposal);
+    assert!(
+        world.file("site").contains("{name: blue, weight: 100}"),
+        "{}",
+        world.file("site")
+    );
+}
