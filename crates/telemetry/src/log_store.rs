@@ -1,6 +1,6 @@
 //! Reads the lines of pods from Elasticsearch or OpenSearch, by the fields that Fluentd and Fluent Bit write.
 //!
-//! Guarantees: a search gives at most [`MAX_LINES`], and only lines of the namespace and the pods that it names. Names are
+//! Guarantees: a search gives at most [`MAX_LINES`] and [`MAX_BYTES`], and only lines of the namespace and the pods that it names. Names are
 //! values in a JSON query, never part of a query string. The text is not redacted. Errors: a partial answer is one.
 
 use crate::ask::{Ask, escaped};
@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 /// As many as regraft reads of a kubelet.
 const MAX_LINES: usize = 500;
+const MAX_BYTES: usize = 2 * 1024 * 1024;
 /// Most bytes of a store's own words in an error.
 const MAX_SAID_BYTES: usize = 300;
 const TIME: &str = "@timestamp";
@@ -175,11 +176,12 @@ impl LogStore {
         } else {
             "desc"
         };
+        // Without `_doc`, the lines of one millisecond would come oldest first in both orders.
         json!({
             "size": MAX_LINES,
             "track_total_hits": false,
             "_source": {"excludes": ["kubernetes.*labels", "kubernetes.annotations"]},
-            "sort": [{TIME: {"order": order, "unmapped_type": "date"}}],
+            "sort": [{TIME: {"order": order, "unmapped_type": "date"}}, {"_doc": order}],
             "query": {"bool": {"filter": filters}},
         })
     }
@@ -194,13 +196,23 @@ fn whole(comparison: &str, field: &str, value: &str) -> Value {
 }
 
 fn by_container(search: LogSearch<'_>, hits: Vec<Value>) -> Vec<StoredLines> {
-    let is_cut = hits.len() >= MAX_LINES;
-    let mut all: Vec<((String, String), Vec<String>)> = Vec::new();
-    for (place, line) in hits
-        .into_iter()
-        .take(MAX_LINES)
-        .filter_map(|hit| line_of(search, hit))
-    {
+    let mut is_cut = hits.len() >= MAX_LINES;
+    let records = hits.into_iter().filter_map(|hit| record_of(search, hit));
+    let lines = records.flat_map(|(place, at, text)| {
+        let mut lines = Vec::from_iter(text.lines());
+        if search.end == End::Newest {
+            lines.reverse();
+        }
+        let (stamp, lines) = (at.to_rfc3339(), lines.into_iter().take(MAX_LINES + 1));
+        Vec::from_iter(lines.map(|line| (place.clone(), format!("{stamp} {line}\n"))))
+    });
+    let (mut all, mut bytes): (Vec<(_, Vec<String>)>, _) = (Vec::new(), 0);
+    for (count, (place, line)) in lines.enumerate() {
+        bytes += line.len();
+        if count == MAX_LINES || bytes > MAX_BYTES {
+            is_cut = true;
+            break;
+        }
         match all.iter_mut().find(|(known, _)| *known == place) {
             Some((_, lines)) => lines.push(line),
             None => all.push((place, vec![line])),
@@ -220,8 +232,11 @@ fn by_container(search: LogSearch<'_>, hits: Vec<Value>) -> Vec<StoredLines> {
     all.into_iter().map(joined).collect()
 }
 
-/// The pod and the container of a hit, and its stamped lines. A field that is only a text also matches by single words.
-fn line_of(search: LogSearch<'_>, mut hit: Value) -> Option<((String, String), String)> {
+/// The pod and the container of a hit, its time and its text. A field that is only a text also matches by single words.
+fn record_of(
+    search: LogSearch<'_>,
+    mut hit: Value,
+) -> Option<((String, String), Timestamp, String)> {
     let Value::Object(record) = hit.get_mut("_source")?.take() else {
         return None;
     };
@@ -239,10 +254,7 @@ fn line_of(search: LogSearch<'_>, mut hit: Value) -> Option<((String, String), S
     let at = Timestamp(hit["sort"][0].as_i64()?);
     let written = record.get(TIME).and_then(Value::as_str);
     let at = written.and_then(Timestamp::parse_rfc3339).unwrap_or(at);
-    let stamp = at.to_rfc3339();
-    let text = text_of(record);
-    let lines = text.lines().map(|line| format!("{stamp} {line}\n"));
-    is_wanted.then(|| ((pod, container), lines.collect()))
+    is_wanted.then(|| ((pod, container), at, text_of(record)))
 }
 
 /// The line as the program printed it. A shipper may have put the fields of a JSON line in its place.
@@ -297,6 +309,18 @@ mod tests {
             check(json!({"hits": {"hits": hits}})).await.unwrap(),
             [expected]
         );
+    }
+
+    #[tokio::test]
+    async fn a_record_of_many_lines_is_cut_to_the_newest() {
+        let kubernetes = json!({"namespace_name": "shop", "pod_name": "web"});
+        for (line, expected) in [("x".to_owned(), MAX_LINES), ("x".repeat(MAX_BYTES / 4), 4)] {
+            let log = format!("{line}\n").repeat(2 * expected) + "last";
+            let hit = json!({"_source": {"log": log, "kubernetes": kubernetes}, "sort": [0]});
+            let found = check(json!({"hits": {"hits": [hit]}})).await.unwrap();
+            assert_eq!(found[0].lines().count(), expected);
+            assert!(found[0].ends_with(" last\n"));
+        }
     }
 
     #[tokio::test]

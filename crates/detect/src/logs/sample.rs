@@ -5,6 +5,7 @@ use crate::clues::crashes;
 use crate::container::ContainerStatus;
 use crate::view::{Age, WorkloadView, is_live, is_ready};
 use regraft_model::{Object, Seconds, Timestamp};
+use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// Most pods of one kind in a sample.
@@ -25,6 +26,10 @@ pub struct LogRead {
     pub container: String,
     /// The piece. Of one container's, the earlier one sorts first, and has to be recorded first.
     pub part: LogPart,
+    /// When the container began to write that log. A store also has the lines of other runs, and of older pods with this name.
+    pub began_at: Option<Timestamp>,
+    /// When it had ended, if it has.
+    pub ended_by: Option<Timestamp>,
 }
 
 /// A piece of a log.
@@ -161,7 +166,15 @@ impl<'a> Sample<'a> {
 
 impl LogRead {
     fn of(pod: &Object, container: ContainerStatus<'_>, part: LogPart) -> Self {
+        let time = |value: &Value| Timestamp::parse_rfc3339(value.as_str()?);
+        let run = match part {
+            LogPart::End { .. } => container.last_end().unwrap_or(&Value::Null),
+            LogPart::From(_) | LogPart::Newest => &container.status["state"]["running"],
+        };
         Self {
+            began_at: time(&run["startedAt"]),
+            // A status has whole seconds.
+            ended_by: time(&run["finishedAt"]).map(|at| at.plus(Seconds(1))),
             pod: pod.name().to_owned(),
             uid: pod.uid().to_owned(),
             container: container.name().to_owned(),

@@ -28,6 +28,8 @@ pub struct Tail {
     /// Whether a line names a level below warning.
     pub(super) has_info: bool,
     pub(super) last_words: LastWords,
+    /// Whether newer lines may be missing.
+    pub(super) may_lag: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -79,6 +81,7 @@ impl Tail {
         });
         Some(Self {
             begins: Some(*begins),
+            may_lag: false,
             ordinary: ordinary
                 .map(|(at, line)| (*at, checksum(&line.message)))
                 .collect(),
@@ -96,6 +99,15 @@ impl Tail {
                     .any(|(_, line)| line.starts_with("goroutine ")),
             },
         })
+    }
+
+    /// The same lines, read from a copy that may lack the newest ones. They cannot show that a program is silent.
+    #[must_use]
+    pub fn lagging(self) -> Self {
+        Self {
+            may_lag: true,
+            ..self
+        }
     }
 
     /// Whether a line reports an error.

@@ -170,6 +170,8 @@ fn only_known_services_in_new_errors_are_failing_calls() {
             uid: "a".to_owned(),
             container: "main".to_owned(),
             part: LogPart::Newest,
+            began_at: None,
+            ended_by: None,
         };
         let lines = [
             (0, old),
@@ -200,6 +202,21 @@ proptest::proptest! {
             template(&line.message, |_| None);
         }
     }
+}
+
+#[test]
+fn a_shipper_that_lags_is_no_stalled_worker() {
+    let jobs = tail(&Vec::from_iter(
+        (0..103).map(|second| (second, "[INFO] Task 7 succeeded")),
+    ));
+    let has_stopped = |later: Tail| {
+        let mut usual = usual::UsualLines::default();
+        usual.record(&jobs, NOON.plus(Seconds(103)));
+        usual.record(&later, NOON.plus(Seconds(200)));
+        usual.activity(NOON, || false) != Some(usual::Activity::Usual)
+    };
+    assert!(has_stopped(jobs.clone()));
+    assert!(!has_stopped(jobs.clone().lagging()));
 }
 
 #[test]

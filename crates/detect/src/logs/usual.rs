@@ -47,6 +47,9 @@ pub enum Activity {
 
 impl UsualLines {
     pub(super) fn record(&mut self, tail: &Tail, now: Timestamp) {
+        if tail.may_lag {
+            return;
+        }
         let informed_at = tail.begins.filter(|_| tail.has_info);
         (self.read_at, self.informed_at) = (now, self.informed_at.max(informed_at));
         for &(at, template) in &tail.ordinary {

@@ -62,7 +62,8 @@ impl LogStores {
                 return failed(why, "correct `cluster` in `logStores`");
             }
             let any = ("kube-system", PodNames::Beginning("k"), "");
-            match self.read(cluster, any, Some(Seconds(60))).await {
+            let period = (Some(clock::now()), None);
+            match self.read(cluster, any, period, End::Newest).await {
                 Ok(_) => Check::ok("logs", cluster, "its log store answers a search"),
                 Err(why) => failed(why, "check `logStores`"),
             }
@@ -77,20 +78,22 @@ impl LogStores {
         }
     }
 
-    /// The first lines from so long ago on, or else the last ones. Empty without a store.
+    /// The lines at one end of a period. Empty without a store.
     pub(super) async fn read(
         &self,
         cluster: &ClusterName,
         (namespace, pods, container): (&str, PodNames<'_>, &str),
-        from: Option<Seconds>,
+        (from, until): (Option<Timestamp>, Option<Timestamp>),
+        end: End,
     ) -> Result<Vec<StoredLines>, String> {
         let now = clock::now();
+        let oldest = Timestamp(now.0 - MAX_AGE.as_millis());
         let search = LogSearch {
             namespace,
             pods,
             container,
-            period: (Timestamp(now.0 - from.unwrap_or(MAX_AGE).as_millis()), now),
-            end: from.map_or(End::Newest, |_| End::Oldest),
+            period: (oldest.max(from.unwrap_or(oldest)), until.unwrap_or(now)),
+            end,
         };
         let searching = async {
             let _permit = self.in_flight.acquire().await;

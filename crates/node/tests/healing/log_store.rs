@@ -8,6 +8,8 @@ use std::sync::Mutex;
 
 /// Ten seconds of one pod. An error is new only if the old log reaches far enough back to have shown it.
 const OLD_LINES: usize = 40;
+/// Lines of one millisecond.
+const TRACE: [&str; 3] = ["at first()", "at second()", "at third()"];
 
 #[test]
 #[ignore = "needs OpenSearch"]
@@ -15,8 +17,8 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
     let dir = TestDir::new("log-store").unwrap();
     let store_dir = TestDir::new("log-store-data").unwrap();
     let store = OpenSearch::start(store_dir.path()).unwrap();
-    let ship = |namespace: &str, pod: &str, log: &str| {
-        let record = json!({"@timestamp": Timestamp(unix_time_ms()).to_rfc3339(), "stream": "stdout", "log": log,
+    let ship_at = |at: i64, namespace: &str, pod: &str, log: &str| {
+        let record = json!({"@timestamp": Timestamp(at).to_rfc3339(), "stream": "stdout", "log": log,
             "kubernetes": {"namespace_name": namespace, "pod_name": pod, "container_name": "main", "labels": {"app": "web"}}});
         post(
             &store.url(),
@@ -24,6 +26,7 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
             &record.to_string(),
         );
     };
+    let ship = |namespace: &str, pod: &str, log: &str| ship_at(unix_time_ms(), namespace, pod, log);
     let files = [(WEB, deployment("web", json!({})))];
     let setup = Setup {
         policy: json!({"verifyFor": "15s"}),
@@ -48,6 +51,10 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
                     &pod,
                     "level=error msg=\"cannot save the job\" password=hunter2hunter2",
                 );
+                let at = unix_time_ms();
+                for line in TRACE {
+                    ship_at(at, "default", &pod, line);
+                }
                 *bad_pod.lock().unwrap() = pod;
             }
         }
@@ -71,6 +78,10 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
         log.contains("cannot save the job")
             && !log.contains("hunter2")
             && !log.contains("another team"),
+        "{log}"
+    );
+    assert!(
+        TRACE.map(|line| log.find(line).unwrap()).is_sorted(),
         "{log}"
     );
     for name in ["web-*", "web\" OR *", "other-5d4f9-x2k9p"] {

@@ -6,7 +6,7 @@ use super::refusal::Refusal;
 use crate::serve::member::Member;
 use regraft_api::{LogLine, LogsDocument, NodeDocument, TreeDocument};
 use regraft_engine::logs::is_pod_of;
-use regraft_telemetry::PodNames;
+use regraft_telemetry::{End, PodNames};
 use regraft_wire::admin::v1::InspectRequest;
 
 /// Most workloads that are tried, if the request names none.
@@ -43,7 +43,7 @@ pub(super) async fn read(
         let found = member
             .clusters
             .log_stores
-            .read(&tree.cluster, place, None)
+            .read(&tree.cluster, place, (None, None), End::Newest)
             .await;
         let found = found.map_err(|why| {
             Refusal::not_possible(

@@ -5,8 +5,9 @@ use crate::serve::log_stores::LogStores;
 use regraft_cluster::{Cluster, LogLines, LogQuery};
 use regraft_engine::Event;
 use regraft_engine::logs::{LogError, LogPart, LogRead, LogRequest, Tail};
-use regraft_model::ClusterName;
-use regraft_telemetry::PodNames;
+use regraft_model::{ClusterName, Timestamp};
+use regraft_process::clock;
+use regraft_telemetry::{End, PodNames};
 use std::sync::Arc;
 
 impl Clusters {
@@ -51,22 +52,30 @@ async fn tail_or_stored(
         Ok(tail) => return Ok(tail),
         Err(unread) => unread,
     };
-    let from = match read.part {
-        LogPart::From(ago) => Some(ago),
-        LogPart::End { .. } | LogPart::Newest => None,
+    let (from, end) = match read.part {
+        LogPart::From(ago) => (
+            Some(Timestamp(clock::now().0 - ago.as_millis())),
+            End::Oldest,
+        ),
+        LogPart::End { .. } | LogPart::Newest => (None, End::Newest),
     };
+    let period = (from.max(read.began_at), read.ended_by);
     let place = (
         namespace,
         PodNames::Exactly(&read.pod),
         read.container.as_str(),
     );
-    let stored = stores.read(name, place, from).await.map_err(|error| {
-        stores.warn(name, &error);
-        unread
-    })?;
+    let stored = stores
+        .read(name, place, period, end)
+        .await
+        .map_err(|error| {
+            stores.warn(name, &error);
+            unread
+        })?;
     stored
         .first()
         .and_then(|lines| Tail::parse(&lines.text))
+        .map(Tail::lagging)
         .ok_or(unread)
 }
 
