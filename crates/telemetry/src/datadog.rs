@@ -1,7 +1,8 @@
 //! Reads the requests, errors and latency of services from Datadog's trace metrics.
 //!
-//! Guarantees: a reading is one request, and so is each day of a history. After HTTP 429 no request follows for a pause that
-//! doubles. Tags and span names cannot change the query. Assumptions: traces name no namespace.
+//! Guarantees: a reading is one request, and so is each day of a history. After HTTP 429 no reading follows for a pause that
+//! doubles. Tags and span names cannot change the query.
+//! Assumptions: traces name no namespace. The reader of a history pauses after an error.
 
 use crate::ask::{Ask, escaped};
 use crate::error::Error;
@@ -16,7 +17,7 @@ use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-/// The spans with which common tracers begin a request. A service counts by the first that it has. Clients make the last too.
+/// The spans with which common tracers begin a request. A service counts by the first that it has.
 const SPANS: [&str; 10] = [
     "http.server.request",
     "servlet.request",
@@ -27,8 +28,10 @@ const SPANS: [&str; 10] = [
     "flask.request",
     "fastapi.request",
     "grpc.server",
-    "http.request",
+    CLIENT_SPAN,
 ];
+/// Clients make this span too. It counts only for a service that never had another.
+const CLIENT_SPAN: &str = "http.request";
 /// The queries of each span, in their order.
 const METRICS: [Metric; 3] = [Metric::Requests, Metric::Errors, Metric::Latency];
 /// Datadog widens the step of an answer that would have many more points.
@@ -44,6 +47,8 @@ pub struct Datadog {
     spans: Vec<String>,
     tags: String,
     pause: Mutex<Option<Pause>>,
+    /// The services that had another span than [`CLIENT_SPAN`].
+    servers: Mutex<BTreeSet<String>>,
 }
 
 /// The time without requests after a refusal.
@@ -110,6 +115,7 @@ impl Datadog {
             },
             tags: tags.join(","),
             pause: Mutex::default(),
+            servers: Mutex::default(),
         })
     }
 
@@ -144,7 +150,15 @@ impl Datadog {
                 &answer.error.unwrap_or_default(),
             ));
         }
-        Ok(series(answer.series, range))
+        let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
+        let counts = |service: &str, span: usize| {
+            if self.spans.get(span).is_some_and(|span| span == CLIENT_SPAN) {
+                return !servers.contains(service);
+            }
+            servers.insert(service.to_owned());
+            true
+        };
+        Ok(series(answer.series, range, counts))
     }
 
     async fn read_newest(&self, moment: Range) -> Result<Vec<Series>, Error> {
@@ -152,7 +166,8 @@ impl Datadog {
         if let Some(pause) = lock().as_ref().filter(|pause| moment.end < pause.until) {
             return Err(pause.cause.clone());
         }
-        let end = Timestamp(moment.end.0 - SETTLES_IN.as_millis().min(moment.step.as_millis() / 2));
+        // With a longer wait than a step, the engine would take the values for stale.
+        let end = Timestamp(moment.end.0 - SETTLES_IN.min(moment.step).as_millis());
         let read = self
             .read(
                 Range {
@@ -201,8 +216,12 @@ impl Store for Datadog {
     }
 }
 
-/// The metrics of each service, by its first span with requests. Datadog leaves out errors where there are none.
-fn series(answered: Vec<Points>, range: Range) -> Vec<Series> {
+/// The metrics of each service, by its first span with requests, if that `counts`. Datadog leaves out errors where there are none.
+fn series(
+    answered: Vec<Points>,
+    range: Range,
+    mut counts: impl FnMut(&str, usize) -> bool,
+) -> Vec<Series> {
     let mut services: BTreeMap<String, BTreeMap<usize, [Values; 3]>> = BTreeMap::new();
     for points in answered {
         let mut tags = points.scope.split(',');
@@ -223,7 +242,8 @@ fn series(answered: Vec<Points>, range: Range) -> Vec<Series> {
     let rate = |count: f64| count / range.step.0 as f64;
     let mut all = Vec::new();
     for (service, spans) in services {
-        let Some([hits, errors, latency]) = spans.into_values().find(|[hits, ..]| !hits.is_empty())
+        let first = spans.into_iter().find(|(_, [hits, ..])| !hits.is_empty());
+        let Some((_, [hits, errors, latency])) = first.filter(|(span, _)| counts(&service, *span))
         else {
             continue;
         };
@@ -326,6 +346,21 @@ mod tests {
                 vec![(Timestamp(540_000), value)]
             ))
         );
+    }
+
+    #[tokio::test]
+    async fn a_server_without_requests_does_not_count_its_own_calls() {
+        let points = |index: usize, starts: &[f64]| {
+            let points = Vec::from_iter(starts.iter().map(|start| (start, 60.0)));
+            json!({"query_index": index, "scope": "service:web", "pointlist": points})
+        };
+        let answered = [points(3, &[480_000.0]), points(27, &[480_000.0, 540_000.0])];
+        let (datadog, _) = datadog(Ok(json!({"status": "ok", "series": answered})), "prod");
+        let datadog = datadog.unwrap();
+        for (now, expected) in [(610, 2), (670, 0)] {
+            let read = datadog.read_newest(seconds(now, now, 60)).await;
+            assert_eq!(read.unwrap().len(), expected);
+        }
     }
 
     #[tokio::test]

@@ -314,8 +314,13 @@ impl Reader {
                     self.source = Some(Source::Datadog(datadog));
                 }
                 let mut series = series.map_err(|error| error.to_string())?;
-                self.add_resources(&mut series, &wanted).await;
-                self.tell_early(series, &wanted).await
+                self.add_resources(&mut series).await;
+                // Traces name no namespace, so one history counts for all.
+                if !self.backfill.is_complete("", &wanted) {
+                    self.tell(Moment::Early, Ok(std::mem::take(&mut series)))
+                        .await;
+                }
+                series
             }
             Source::Senders => self.read_received(&wanted)?,
             // A better source may come, so this one is not kept.
@@ -350,16 +355,15 @@ impl Reader {
     }
 
     /// Adds processors and memory to the moment of a reading that has neither. A cluster need not measure them.
-    async fn add_resources(&self, series: &mut Vec<Series>, wanted: &Namespaces) {
-        let moment = series.first().and_then(|one| one.values.last());
-        let Some(&(at, _)) = moment.filter(|_| self.backfill.is_complete("", wanted)) else {
-            return;
-        };
+    async fn add_resources(&self, series: &mut Vec<Series>) {
+        let moment = series.first().and_then(|one| Some(one.values.last()?.0));
         for mut one in resource_metrics(&self.api(), clock::now())
             .await
             .unwrap_or_default()
         {
-            one.values.iter_mut().for_each(|(time, _)| *time = at);
+            one.values
+                .iter_mut()
+                .for_each(|(time, _)| *time = moment.unwrap_or(*time));
             series.push(one);
         }
     }
