@@ -11,7 +11,7 @@ use crate::{Built, BuiltObject};
 use regraft_model::build_options::Options;
 use regraft_model::{Location, Object, Problem, Severity};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// What builds may take together and alone.
@@ -40,10 +40,10 @@ pub struct Builder {
     program: Program,
     limits: Limits,
     pool: Arc<Mutex<Pool>>,
-    /// The thread that ends idle helpers runs until this is dropped.
+    /// The thread that ends idle helpers and trims the cache runs until this is dropped.
     reaper: OnceLock<mpsc::Sender<()>>,
     freed: Condvar,
-    cache: Mutex<Cache>,
+    cache: Arc<Mutex<Cache>>,
 }
 
 #[derive(Default)]
@@ -68,7 +68,7 @@ impl Builder {
             pool: Arc::default(),
             reaper: OnceLock::new(),
             freed: Condvar::new(),
-            cache: Mutex::default(),
+            cache: Arc::default(),
         }
     }
 
@@ -198,8 +198,7 @@ impl Builder {
         let idle = pool.idle.pop();
         pool.unused = pool.unused.min(pool.idle.len());
         drop(pool);
-        self.reaper
-            .get_or_init(|| start_reaper(Arc::downgrade(&self.pool), self.limits.idle_for));
+        self.reaper.get_or_init(|| start_reaper(self));
         let mut place = Place {
             builder: self,
             process: idle,
@@ -211,12 +210,18 @@ impl Builder {
     }
 }
 
-fn start_reaper(pool: Weak<Mutex<Pool>>, idle_for: Duration) -> mpsc::Sender<()> {
+fn start_reaper(builder: &Builder) -> mpsc::Sender<()> {
+    let (pool, cache) = (
+        Arc::downgrade(&builder.pool),
+        Arc::downgrade(&builder.cache),
+    );
+    let idle_for = builder.limits.idle_for;
     let (running, ended) = mpsc::channel();
     let reap = move || {
         while ended.recv_timeout(idle_for) == Err(RecvTimeoutError::Timeout)
-            && let Some(pool) = pool.upgrade()
+            && let Some((pool, cache)) = pool.upgrade().zip(cache.upgrade())
         {
+            locked(&cache).trim_if_idle();
             let mut pool = locked(&pool);
             let unused = pool.unused;
             pool.idle.drain(..unused);

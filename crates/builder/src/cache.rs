@@ -19,6 +19,8 @@ pub(crate) struct Cache {
     /// Newest first, each with the turn in which it was needed last.
     results: HashMap<String, VecDeque<(u64, Arc<Packed>)>>,
     turn: u64,
+    /// The turn at the last call of [`Cache::trim_if_idle`].
+    looked_at: u64,
     bytes: usize,
 }
 
@@ -85,6 +87,14 @@ impl Cache {
         }
     }
 
+    /// Keeps only the newest result of each request, unless any result was needed since the last call.
+    pub(crate) fn trim_if_idle(&mut self) {
+        if std::mem::replace(&mut self.looked_at, self.turn) == self.turn {
+            let older = self.results.values_mut().flat_map(|all| all.drain(1..));
+            self.bytes -= older.map(|(_, it)| it.bytes).sum::<usize>();
+        }
+    }
+
     /// Drops the results that were not needed for longest, until a quarter of the room is free. The newest one stays.
     fn shrink(&mut self) {
         let all = self.results.values().flatten();
@@ -113,6 +123,17 @@ mod tests {
             bytes,
             ..Packed::default()
         })
+    }
+
+    #[test]
+    fn an_idle_cache_keeps_the_newest_result_of_each_request() {
+        let mut cache = Cache::default();
+        cache.keep("shop", &of_bytes(1));
+        cache.keep("shop", &of_bytes(2));
+        for expected in [(2, 3), (1, 2)] {
+            cache.trim_if_idle();
+            assert_eq!((cache.of("shop").len(), cache.bytes), expected);
+        }
     }
 
     #[test]
