@@ -47,10 +47,12 @@ impl<'a> Transaction<'a> {
     }
 
     pub(crate) fn put<T: Serialize>(&mut self, key: String, value: &T) -> Result<(), Halt> {
-        let bytes = serde_json::to_vec(value).map_err(|error| Halt::Unwritable {
+        let mut bytes = serde_json::to_vec(value).map_err(|error| Halt::Unwritable {
             what: format!("record {key}"),
             reason: error.to_string(),
         })?;
+        // A replica keeps its newest writes, and counts only their length.
+        bytes.shrink_to_fit();
         self.written.insert(key.into_bytes(), Some(bytes));
         Ok(())
     }
