@@ -198,7 +198,12 @@ impl Bench {
             println!("member {id}: peak {:.0} MiB", peak_mib(after));
         }
         for (id, (before, after)) in (1..).zip(&used) {
-            idle::judge(&format!("member {id}"), after.cpu_s - before.cpu_s, seconds)?;
+            idle::judge(
+                &format!("member {id}"),
+                after.cpu_s - before.cpu_s,
+                seconds,
+                2.0,
+            )?;
         }
         Ok(())
     }

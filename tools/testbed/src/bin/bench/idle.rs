@@ -9,8 +9,6 @@ use regraft_testbed::{Error, Stopwatch, wait};
 const IDLE: Duration = Duration::from_secs(60);
 /// How long the wait may take, on a machine that stalls.
 const IDLE_BOUND: Duration = Duration::from_secs(120);
-/// How much of a core a member may use meanwhile.
-const PERCENT_MAX: f64 = 2.0;
 
 /// Lets a minute pass and gives the seconds it took. Time itself is what is measured here; a member that ends is
 /// noticed at once.
@@ -28,13 +26,13 @@ pub(crate) fn a_minute(mut check: impl FnMut() -> Result<(), Error>) -> Result<f
     Ok(watch.seconds())
 }
 
-/// Tells what a member used, and fails where that is too much.
-pub(crate) fn judge(member: &str, cpu_s: f64, seconds: f64) -> Result<()> {
+/// Tells what a member used, and fails if that is more than `max_percent` of a core.
+pub(crate) fn judge(member: &str, cpu_s: f64, seconds: f64, max_percent: f64) -> Result<()> {
     let percent = cpu_s / seconds * 100.0;
     println!("idle: {member} used {percent:.2} % of a core");
     ensure!(
-        percent < PERCENT_MAX,
-        "{member} used {percent:.2} % of a core while nothing was to do; the bar is {PERCENT_MAX} %"
+        percent <= max_percent,
+        "{member} used {percent:.2} % of a core while nothing was to do; the bar is {max_percent} %"
     );
     Ok(())
 }

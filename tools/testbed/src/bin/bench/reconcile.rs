@@ -27,6 +27,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 pub(crate) const FETCH_PAUSE: Duration = Duration::from_secs(1);
 /// The default of a member.
 const POLL_INTERVAL_S: u64 = 30;
+/// The default of a policy.
+const VERIFY_FOR: Duration = Duration::from_secs(300);
 
 const SERVER_ALONE: &str = "server alone: first apply";
 const IMAGES_ALONE: &str = "server alone: every image";
@@ -367,13 +369,13 @@ impl Bench {
 
     /// Waits until regraft itself says that all is synced: its last requests belong to the step.
     fn settle(&mut self) -> Result<()> {
-        self.wait_for_all("sync", "Synced")
+        self.wait_for_all("Synced", |it| it["sync"] == "Synced")
     }
 
-    fn wait_for_all(&mut self, column: &str, value: &str) -> Result<()> {
+    fn wait_for_all(&mut self, what: &str, holds: impl Fn(&Value) -> bool) -> Result<()> {
         Ok(self.regraft.wait_for(
-            &format!("all applications are {value}"),
-            self.bound,
+            &format!("all applications are {what}"),
+            self.bound + VERIFY_FOR,
             |regraft| {
                 let listed = regraft
                     .json(&["get", "applications"])
@@ -382,7 +384,7 @@ impl Bench {
                     .as_array()
                     .into_iter()
                     .flatten()
-                    .filter(|target| target[column] != value)
+                    .filter(|target| !holds(target))
                     .collect();
                 match waiting.first() {
                     None => Ok(()),
@@ -399,11 +401,12 @@ impl Bench {
             fleet::write_config_maps(&self.person, shape)?;
             fleet::write_manifests(&self.person, 0, 2)?;
             self.push("Add settings")?;
-            self.wait_for_all("revision", &self.person.head()?)?;
+            let head = self.person.head()?;
+            self.wait_for_all("at the head", |it| it["revision"] == head)?;
         }
-        // The cluster's own controllers are still busy with the steps before.
-        self.wait_for_all("health", "Healthy")?;
-        // A member looks at each release again within a minute, and its helpers exit meanwhile.
+        // Until then the member judges the releases of the steps before.
+        self.wait_for_all("verified", |it| it["verified"] == it["revision"])?;
+        // It lets go of what it needed for them, and for this benchmark's questions.
         let member = self.regraft.member(1)?;
         idle::a_minute(|| member.check())?;
         let meter = self.meter()?;
@@ -428,7 +431,7 @@ impl Bench {
             "regraft wrote while nothing was to do: {:?}",
             requests.written
         );
-        idle::judge("the member", member.cpu_s, seconds)
+        idle::judge("the member", member.cpu_s, seconds, 1.0)
     }
 
     fn meter(&mut self) -> Result<Meter> {

@@ -240,7 +240,12 @@ impl Bench {
         let before = self.usage()?;
         let member = self.regraft.member(1)?;
         let seconds = idle::a_minute(|| member.check())?;
-        idle::judge("the member", self.usage()?.cpu_s - before.cpu_s, seconds)
+        idle::judge(
+            "the member",
+            self.usage()?.cpu_s - before.cpu_s,
+            seconds,
+            2.0,
+        )
     }
 
     fn wait_version(&self, version: u32) -> Result<()> {
