@@ -63,7 +63,7 @@ fn a_stale_fence_that_is_accepted_is_found() {
 
 #[test]
 fn a_missing_trailer_check_is_found() {
-    check(PlantedBug::NoTrailerCheck, 168, &COMMITS_NOT_FOUND);
+    check(PlantedBug::NoTrailerCheck, 345, &COMMITS_NOT_FOUND);
 }
 
 #[test]
