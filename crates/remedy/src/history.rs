@@ -79,16 +79,10 @@ impl<'a> InputHistory<'a> {
     pub(crate) fn since_trouble(&self, troubles: &[(&ObjectKey, &Trouble)]) -> Vec<&'a Commit> {
         let mut began: BTreeMap<&ObjectKey, usize> = BTreeMap::new();
         for (workload, trouble) in troubles {
-            let Some(applied) = &trouble.applied else {
+            if trouble.applied.is_none() {
                 continue;
-            };
-            let has_files = |state: &InputState<'_>| state.files.id == applied.tree;
-            let has_inputs = |state: &InputState<'_>| {
-                state.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
-            };
-            // A force push can take the applied commit off the branch. If its inputs are gone too, every commit is later.
-            let after = self.count_up_to(has_files);
-            let after = after.or_else(|| self.count_up_to(has_inputs)).unwrap_or(0);
+            }
+            let after = self.count_before(workload, trouble).unwrap_or(0);
             let newest = began.entry(workload).or_default();
             *newest = after.max(*newest);
         }
@@ -101,6 +95,16 @@ impl<'a> InputHistory<'a> {
         };
         let later = (0..self.after.len()).filter(is_later);
         later.filter_map(|index| self.after[index].commit).collect()
+    }
+
+    /// How many commits came before a trouble. None if it began before the base, or with inputs that a force push has removed.
+    pub(crate) fn count_before(&self, workload: &ObjectKey, trouble: &Trouble) -> Option<usize> {
+        let applied = trouble.applied.as_ref().map(|applied| &applied.tree);
+        let has_inputs = |state: &InputState<'_>| {
+            state.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
+        };
+        self.count_up_to(|state| Some(&state.files.id) == applied)
+            .or_else(|| self.count_up_to(has_inputs))
     }
 
     /// How many commits lead to the newest state that matches.

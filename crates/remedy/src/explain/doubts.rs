@@ -91,9 +91,13 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     }
     let troubles = troubles(case);
     let later = states.since_trouble(&troubles);
+    // A trouble that is older than the base has outlasted the very files that a revert would restore.
+    let base_was_well = troubles
+        .iter()
+        .all(|(workload, trouble)| states.count_before(workload, trouble).is_some());
     let commit = *later
         .last()
-        .filter(|_| !fails_too(case, states, later.len()))?;
+        .filter(|_| !(base_was_well && fails_too(case, states, later.len())))?;
     // A bot can push the failed release again before any cluster has applied its revert.
     let is_same_release = troubles.iter().all(|(workload, trouble)| {
         states.tip().inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)

@@ -420,6 +420,31 @@ fn what_was_committed_after_it_began_to_fail_is_not_taken_back_without_a_person(
 }
 
 #[test]
+fn a_failed_fix_is_only_proposed_if_the_failure_is_older_than_the_verified_files() {
+    let mut scenario = Scenario::bad_release();
+    scenario.commit('b', "Try web 3", &[(WEB, Some(&deployment("web", "3")))]);
+    scenario.seen_at('b');
+    scenario.began_with('a');
+    let inputs = scenario.with(|case| InputHistory::of(case, &[web()].into()).tip().inputs.clone());
+    for finding in scenario.incident.targets.values_mut().flatten() {
+        finding.inputs = inputs[&web()].clone().unwrap();
+    }
+    let confirm_for = scenario.application.policy.confirm_for;
+    for status in scenario.statuses.values_mut() {
+        status.applied.as_mut().unwrap().at = at(-confirm_for.0.cast_signed());
+        for finding in &mut status.findings {
+            finding.inputs = inputs[&web()].clone().unwrap();
+        }
+    }
+    assert_eq!(scenario.plan().delivery, Delivery::Push);
+    for finding in scenario.incident.targets.values_mut().flatten() {
+        let began = finding.trouble.as_mut().unwrap().applied.as_mut().unwrap();
+        began.tree = regraft_model::TreeId("older".to_owned());
+    }
+    assert_eq!(scenario.plan().delivery, Delivery::Propose);
+}
+
+#[test]
 fn a_force_push_does_not_hide_that_a_commit_came_after_the_failure() {
     let delivery = |last_applied: &str| {
         let mut scenario = Scenario::bad_release();
