@@ -110,7 +110,13 @@ fn in_target(view: &View, incident: &Incident, status: &TargetStatus) -> Option<
             (of_signal(status, class, ended_at).max(broken), ended_at)
         }
     };
-    let verified = status.verified.as_ref();
+    // A release may be verified beside a workload in trouble, or beside a notice, such as a node that is down.
+    let may_go_on = failing_since(status, was_well).is_some_and(|since| since <= ended_at)
+        || incident
+            .class
+            .signal()
+            .is_some_and(|class| !class.is_measured() && status.signals_of(class).is_none());
+    let verified = status.verified.as_ref().filter(|_| !may_go_on);
     let was_well_since = was_well || verified.is_some_and(|inputs| inputs.at > fixes_count_from);
     state.filter(|state| *state == Unresolved::Failing || !was_well_since)
 }

@@ -14,6 +14,7 @@ use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::problem::Location;
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::Timestamp;
+use regraft_model::{Class, SignalClass};
 use regraft_state::record::Configuration;
 use regraft_state::view::View;
 use serde_json::json;
@@ -193,6 +194,27 @@ fn an_unsettled_workload_keeps_its_own_incident_unresolved_and_no_verified_one()
         add_incident(&mut view, "shop-5", "Ended", Some(outcome));
         break_shop(&mut view, 1).unsettled.workloads = ["web".to_owned()].into();
         assert_eq!(unresolved(&view).0, [expected], "{outcome}");
+    }
+}
+
+#[test]
+fn a_release_beside_a_fault_does_not_resolve_it_while_regraft_sees_nothing() {
+    for is_about_node in [false, true] {
+        let mut view = fleet();
+        add_incident(&mut view, "shop-5", "Ended", Some("Escalated"));
+        let status = break_shop(&mut view, 1);
+        status.health = Health::Unknown;
+        status.verified = Some(AppliedInputs {
+            revision: "r".into(),
+            tree: TreeId("t".to_owned()),
+            at: Timestamp(6),
+        });
+        if is_about_node {
+            status.troubles.clear();
+            let incident = view.incidents.values_mut().next().unwrap();
+            incident.class = Class::Signal(SignalClass::NodeNotReady);
+        }
+        assert_eq!(unresolved(&view).0, [Some(Unresolved::Unknown)]);
     }
 }
 
