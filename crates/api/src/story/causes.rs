@@ -55,7 +55,17 @@ pub struct EarlierRepair {
 }
 
 impl Causes {
-    pub(super) fn of(diagnosis: &Diagnosis) -> Self {
+    /// Of equally likely causes, the summary names the one with this subject.
+    pub(super) fn of(diagnosis: &Diagnosis, subject: Option<&str>) -> Self {
+        let likeliest = diagnosis.likeliest().map(|first| {
+            let mut equal = diagnosis
+                .hypotheses
+                .iter()
+                .filter(|it| (it.cause, it.confidence) == (first.cause, first.confidence));
+            equal
+                .find(|it| Some(it.subject.as_str()) == subject)
+                .unwrap_or(first)
+        });
         let layer = |&layer: &Layer| {
             let all = diagnosis.hypotheses.iter();
             let own = all.filter(|it| it.cause.layer() == Some(layer));
@@ -66,7 +76,7 @@ impl Causes {
         };
         Self {
             cause: diagnosis.cause,
-            summary: match diagnosis.likeliest() {
+            summary: match likeliest {
                 Some(it) => format!("Likeliest cause: {}.", hypothesis(it)),
                 None => "The cause is unknown.".to_owned(),
             },

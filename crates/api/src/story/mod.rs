@@ -251,7 +251,8 @@ impl Story {
         let mode = document.mode.or(document.targets.first().map(|it| it.mode));
         let outcome = incident.outcome.as_ref();
         let has_subject = incident.is_open() || vetoable(incident).is_some();
-        let diagnosis = incident.diagnosis.as_ref().map(Causes::of);
+        let node = repaired_node(incident);
+        let diagnosis = incident.diagnosis.as_ref().map(|it| Causes::of(it, node));
         let last = graded(incident).pop().filter(|_| outcome.is_some());
         let least_severity = document
             .unresolved
@@ -342,6 +343,12 @@ fn for_people(incident: &Incident, step: &Step) -> Step {
     step
 }
 
+/// The node of the plan. An incident may have several, and its story begins with that one.
+fn repaired_node(incident: &Incident) -> Option<&str> {
+    let operation = incident.plan.as_ref()?.action.operation()?;
+    Some(&operation.task.node()?.name)
+}
+
 fn observations(incident: &Incident) -> Vec<Observation> {
     let mut seen = Vec::new();
     for (cluster, signals) in &incident.signals {
@@ -353,6 +360,7 @@ fn observations(incident: &Incident) -> Vec<Observation> {
             evidence: vec![signal.evidence.clone()],
         }));
     }
+    seen.sort_by_key(|it| Some(it.workload.name.as_str()) != repaired_node(incident));
     for (cluster, findings) in &incident.targets {
         for finding in findings {
             let evidence = finding.symptom.evidence.iter();

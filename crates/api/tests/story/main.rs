@@ -6,6 +6,8 @@ mod ladder;
 mod score;
 
 use regraft_api::{IncidentDocument, Severity, Story};
+use regraft_model::plan::Action;
+use regraft_model::{Class, ObjectKey, Signal, SignalClass, Timestamp};
 use serde_json::{Value, json};
 
 /// A rollback in two clusters that regraft has just committed.
@@ -175,6 +177,37 @@ fn an_unresolved_incident_says_so_and_asks_for_a_person() {
         );
         assert_eq!(told.severity, Severity::Warning);
     }
+}
+
+#[test]
+fn the_story_of_two_nodes_begins_with_the_one_that_regraft_would_replace() {
+    let hypothesis = |node| json!({"cause": "node", "subject": node, "confidence": 0.9, "evidenceFor": [], "evidenceAgainst": []});
+    let diagnosis = json!({"cause": "node", "hypotheses": [hypothesis("a"), hypothesis("b")]});
+    let mut told = document(&[proposed(), vec![("incident.diagnosis", diagnosis)]].concat());
+    let signal = |node: &str| {
+        let key = ObjectKey {
+            kind: "Node".to_owned(),
+            name: node.to_owned(),
+            ..ObjectKey::default()
+        };
+        Signal::new(
+            &key,
+            SignalClass::NodeNotReady,
+            Timestamp(1),
+            format!("node {node} is not ready"),
+        )
+    };
+    let operation = json!({"name": "shop-41.1", "application": "shop", "clusters": ["eu"], "expiresAt": 1,
+        "task": {"replaceNode": {"node": {"name": "b", "uid": "b"}}}});
+    let incident = &mut told.incident;
+    incident.class = Class::Signal(SignalClass::NodeNotReady);
+    incident.targets.clear();
+    incident.signals = [("eu".into(), vec![signal("a"), signal("b")])].into();
+    incident.plan.as_mut().unwrap().action =
+        Action::Operate(serde_json::from_value(operation).unwrap());
+    let why = Story::of(&told).why;
+    assert!(why.starts_with("b in eu: node b is not ready"), "{why}");
+    assert!(why.contains("Likeliest cause: node (b)"), "{why}");
 }
 
 #[test]
