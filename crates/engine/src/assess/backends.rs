@@ -17,6 +17,8 @@ use std::collections::BTreeSet;
 
 /// Most weights that one repair changes: plans are replicated.
 const MAX_WEIGHTS: usize = 32;
+/// Most failures that a notice names.
+const MAX_NAMED: usize = 3;
 
 struct Backends<'a> {
     target: Target<'a>,
@@ -172,16 +174,20 @@ impl Backends<'_> {
         let weights =
             Some(Vec::from_iter(shifts)).filter(|weights| weights.len() <= MAX_WEIGHTS)?;
         let drained = weights.iter().filter(|change| change.to == 0);
-        let drained = Vec::from_iter(drained.filter_map(|change| {
+        let drained = BTreeSet::from_iter(drained.filter_map(|change| {
             let backend = backends().find(|backend| backend.field == change.field)?;
             backend.workload.as_ref()
         }));
         let failing = *drained.first()?;
-        let evidence = format!(
-            "another backend is well, but {} fails: {}",
-            failing.name,
-            self.failure(failing)?
-        );
+        let failures = drained.iter().filter_map(|workload| {
+            Some(format!(
+                "{} fails: {}",
+                workload.name,
+                self.failure(workload)?
+            ))
+        });
+        let failures = Vec::from_iter(failures.take(MAX_NAMED)).join("; ");
+        let evidence = format!("another backend is well, but {failures}");
         let mut signal = Signal {
             clues: vec![Observation::Reported.clue(
                 Cause::Dependency,

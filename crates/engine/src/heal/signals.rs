@@ -156,6 +156,7 @@ impl Remediation {
             SignalClass::Security => "its security events count no more",
             SignalClass::Leak => "its memory does not grow any more",
             SignalClass::OutOfMemory => "no container is killed for its memory any more",
+            SignalClass::FailingBackend => "no backend fails beside a well one any more",
             _ => "no cluster shows it any more",
         };
         Some(end(OutcomeKind::Recovered, message.to_owned(), vec![]))
