@@ -1,5 +1,6 @@
 //! Decisions on small worlds, driven through the public functions.
 
+mod attempted_fixes;
 mod bottlenecks;
 mod built;
 mod built_values;
