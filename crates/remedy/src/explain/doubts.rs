@@ -94,6 +94,7 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     // A trouble that is older than the base has outlasted the very files that a revert would restore.
     let base_was_well = troubles
         .iter()
+        .filter(|(_, trouble)| trouble.applied.is_some())
         .all(|(workload, trouble)| states.count_before(workload, trouble).is_some());
     let commit = *later
         .last()
