@@ -46,6 +46,14 @@ fn a_failed_fix_is_only_proposed_if_the_failure_is_older_than_the_verified_files
         }
     }
     assert_eq!(scenario.plan().delivery, Delivery::Push);
+    // A second trouble, whose start is unknown, says nothing about the verified files.
+    let mut twice = scenario.clone();
+    for findings in twice.incident.targets.values_mut() {
+        let mut unknown = findings[0].clone();
+        unknown.trouble.as_mut().unwrap().applied = None;
+        findings.push(unknown);
+    }
+    assert_eq!(twice.plan().delivery, Delivery::Push);
     for finding in scenario.incident.targets.values_mut().flatten() {
         let began = finding.trouble.as_mut().unwrap().applied.as_mut().unwrap();
         began.tree = TreeId("older".to_owned());
