@@ -1,5 +1,6 @@
 //! A route with weights, one of whose backends fails.
 
+use crate::named_alerts::{POLICY, fire, poll};
 use crate::scenarios::services::{Services, server};
 use crate::world::objects::foreign;
 use regraft_model::incident::OutcomeKind;
@@ -171,14 +172,38 @@ fn flagger_keeps_the_route_of_its_target_and_that_with_its_name() {
     }
 }
 
-#[test]
-fn a_proposal_follows_a_second_backend_that_fails() {
+/// `policy` begins with a comma.
+fn with_red(policy: &str) -> Services {
     let [(name, two)] = site(1, [40, 30]);
     let three = format!(
         "{two}        - {{name: red, weight: 30}}\n---\n{}",
         server("red", 1, "")
     );
-    let mut world = Services::with("auto", "", &[(name, three)]);
+    Services::with("auto", policy, &[(name, three)])
+}
+
+#[test]
+fn the_way_back_is_only_proposed_if_one_drained_backend_failed_with_ready_pods() {
+    let mut world = with_red(&format!("{POLICY}, scaleBackAfter: 60s, cooldown: 0s"));
+    poll(&mut world, vec![], vec![]);
+    world.crash("green", "disk error");
+    fire(&mut world, "service=red");
+    approve_shift(&mut world);
+    world.wait(120);
+    let shifted = world.file("site").to_owned();
+    assert!(shifted.contains("{name: blue, weight: 100}"), "{shifted}");
+    world.settle("green");
+    poll(&mut world, vec![], vec![]);
+    world.wait(300);
+    let back = of_class(&world, SignalClass::BackendRecovered).pop();
+    let phase = back.map(|incident| incident.phase);
+    assert_eq!(phase, Some(Phase::Proposed), "{:#?}", world.incidents());
+    assert_eq!(world.file("site"), shifted);
+}
+
+#[test]
+fn a_proposal_follows_a_second_backend_that_fails() {
+    let mut world = with_red("");
     world.crash("green", "disk error");
     world.wait(30);
     world.crash("red", "disk error");

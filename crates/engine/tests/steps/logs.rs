@@ -5,11 +5,13 @@ use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::git::FLEET;
 use crate::world::logs::Kubelets;
 use crate::world::{World, assert_contains};
+use regraft_engine::logs::LogPart;
 use regraft_engine::{Effect, Level};
-use regraft_model::Cause;
 use regraft_model::impact::{ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::incident::OutcomeKind;
+use regraft_model::{Cause, Timestamp};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// A word that redaction leaves, and that is a valid name of a host.
@@ -156,6 +158,30 @@ fn the_errors_of_a_container_that_is_not_ready_are_clues() {
     world.wait(90);
     assert_eq!(world.cause("web").0, Cause::Dns);
     check_no_log_text(&world);
+}
+
+#[test]
+fn a_read_names_the_period_of_its_run_so_that_a_store_leaves_out_other_runs() {
+    let mut world = released();
+    let at = |second: i64| Timestamp((world.now / 1000 + second) * 1000);
+    let [began, ended, second_after, restarted] = [-9, -5, -4, -2].map(at);
+    let mut container = world.crashing("");
+    let end = &mut container["lastState"]["terminated"];
+    end["startedAt"] = began.to_rfc3339().into();
+    end["finishedAt"] = ended.to_rfc3339().into();
+    container["state"] = json!({"running": {"startedAt": restarted.to_rfc3339()}});
+    world.pods("web", &container);
+    world.wait(90);
+    let reads = world.logs.requests.iter().flat_map(|it| &it.reads);
+    let periods = reads.filter(|it| it.pod.starts_with("web-2")).map(|read| {
+        let is_last_words = matches!(read.part, LogPart::End { .. });
+        (is_last_words, read.began_at, read.ended_by)
+    });
+    let expected = [
+        (true, Some(began), Some(second_after)),
+        (false, Some(restarted), None),
+    ];
+    assert_eq!(BTreeSet::from_iter(periods), expected.into());
 }
 
 #[test]

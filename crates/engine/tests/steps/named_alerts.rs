@@ -13,7 +13,7 @@ use regraft_state::command::Command;
 use regraft_state::memo::MemoWrite;
 use std::collections::BTreeMap;
 
-const POLICY: &str =
+pub(crate) const POLICY: &str =
     ", alerts: [{name: Burn, matchers: [severity=~critical|page], resolvesWithin: 5m}]";
 const DAY: Seconds = Seconds(86_400);
 
@@ -64,7 +64,7 @@ fn alertmanager() -> Alertmanager {
     Alertmanager::new("main".to_owned(), coverage)
 }
 
-fn poll(shop: &mut Services, alerts: Vec<Alert>, silences: Vec<Silence>) {
+pub(crate) fn poll(shop: &mut Services, alerts: Vec<Alert>, silences: Vec<Silence>) {
     let (mut alertmanager, at) = (alertmanager(), Timestamp(shop.now));
     alertmanager.polled(Ok(Answer {
         at,
@@ -75,7 +75,7 @@ fn poll(shop: &mut Services, alerts: Vec<Alert>, silences: Vec<Silence>) {
     shop.wait(2);
 }
 
-fn fire(shop: &mut Services, more: &str) -> Alert {
+pub(crate) fn fire(shop: &mut Services, more: &str) -> Alert {
     let alert = alert(shop, more);
     poll(shop, vec![alert.clone()], vec![]);
     alert

@@ -123,6 +123,29 @@ fn members_of_an_older_format_record_no_rules() {
 }
 
 #[test]
+fn members_of_format_4_record_a_page_in_place_of_a_newer_action() {
+    let mut world = World::new();
+    world.raise_format_to(4);
+    let rules = "rules: [{issue: failing_backend, action: shift_traffic, confidence: 0}, \
+                 {issue: bad_node, action: replace_node, confidence: 0}]";
+    world.configuration = CONFIGURATION.to_owned() + &object("Playbook", "default", rules);
+    world.start();
+    let recorded = |world: &World| {
+        let known = world.view().configurations.values().next().unwrap();
+        let policy = &known.fleet.applications.values().next().unwrap().policy;
+        let rules = policy.playbook.rules.iter();
+        Vec::from_iter(rules.map(|rule| format!("{} {}", rule.issue, rule.action)))
+    };
+    assert_eq!(recorded(&world), ["bad_node notify_oncall"]);
+    world.raise_format();
+    world.move_on(SECOND, &[("apps/web", TREE)]);
+    assert_eq!(
+        recorded(&world),
+        ["failing_backend shift_traffic", "bad_node replace_node"]
+    );
+}
+
+#[test]
 fn among_older_members_a_critical_boundary_speaks_as_guard_mode() {
     let mut world = World::new();
     world.configuration = configured_with("mode: propose") + &boundary("critical: true");

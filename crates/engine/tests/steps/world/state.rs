@@ -115,7 +115,10 @@ impl World {
 
     /// Records that every member reads the newest format.
     pub(crate) fn raise_format(&mut self) -> Vec<Effect> {
-        let format = NEWEST_FORMAT;
+        self.raise_format_to(NEWEST_FORMAT)
+    }
+
+    pub(crate) fn raise_format_to(&mut self, format: u32) -> Vec<Effect> {
         let operation = Operation {
             request: Some(Request::RaiseFormat(RaiseFormat { format })),
             ..Operation::default()
