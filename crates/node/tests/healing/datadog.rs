@@ -1,6 +1,7 @@
 //! A release that only Datadog calls bad. Datadog is a mock, written from the documents of its API.
 
 use crate::shop::{Setup, Shop, WEB, deployment, write};
+use regraft_model::Timestamp;
 use regraft_testbed::{Inbox, Letter, Reply, Stopwatch, TestDir, unix_time_s};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -14,23 +15,8 @@ fn errors_in_datadog_revert_a_release_with_one_request_an_interval() {
     let bad_seconds = Arc::new(Mutex::new(BTreeSet::new()));
     let known = Arc::clone(&bad_seconds);
     let datadog = Inbox::start(move |letter| answer(letter, &known.lock().unwrap())).unwrap();
-    let dir = TestDir::new("datadog").unwrap();
-    let keys = json!({"apiKeyFile": write(dir.path(), "api", "key-1\n"), "applicationKeyFile": write(dir.path(), "application", "key-2\n")});
-    let files = [(
-        WEB,
-        deployment(
-            "web",
-            json!({"labels": {"tags.datadoghq.com/service": "storefront"}}),
-        ),
-    )];
-    let setup = Setup {
-        cluster: json!({"metrics": {"credentials": "datadog", "labels": {"env": "prod"}, "interval": format!("{INTERVAL_S}s")}}),
-        member: json!({"metrics": [{"name": "datadog", "url": datadog.url(""), "datadog": keys}]}),
-        files: &files,
-        ..Setup::default()
-    };
     let started = Stopwatch::start();
-    let shop = Shop::start(dir, setup);
+    let shop = start(&datadog);
     let serve = |pods: Vec<(String, bool)>| {
         let is_bad = pods.iter().any(|(_, is_bad)| *is_bad);
         bad_seconds.lock().unwrap().extend(is_bad.then(unix_time_s));
@@ -43,19 +29,62 @@ fn errors_in_datadog_revert_a_release_with_one_request_an_interval() {
     assert!(datadog.letters("/").len() as u64 <= most);
 }
 
+#[test]
+fn the_cluster_tells_memory_while_datadog_withholds_its_history() {
+    let datadog = Inbox::start(|letter| match field(letter, "from=").parse::<i64>() {
+        Ok(from) if from < unix_time_s() - 3600 => Reply::Status(500, String::new()),
+        _ => answer(letter, &BTreeSet::new()),
+    });
+    let datadog = datadog.unwrap();
+    let shop = start(&datadog);
+    serve_memory(&shop, "64Mi");
+    shop.wait_for_metric("memory", |metric| metric["value"] == 67_108_864.0);
+}
+
+fn start(datadog: &Inbox) -> Shop {
+    let dir = TestDir::new("datadog").unwrap();
+    let keys = json!({"apiKeyFile": write(dir.path(), "api", "key-1\n"), "applicationKeyFile": write(dir.path(), "application", "key-2\n")});
+    let labels = json!({"labels": {"tags.datadoghq.com/service": "storefront"}});
+    let setup = Setup {
+        cluster: json!({"metrics": {"credentials": "datadog", "labels": {"env": "prod"}, "interval": format!("{INTERVAL_S}s")}}),
+        member: json!({"metrics": [{"name": "datadog", "url": datadog.url(""), "datadog": keys}]}),
+        files: &[(WEB, deployment("web", labels))],
+        ..Setup::default()
+    };
+    Shop::start(dir, setup)
+}
+
+/// Custom resources stand in for metrics-server.
+fn serve_memory(shop: &Shop, memory: &str) {
+    let schema = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    let definition = json!({
+        "metadata": {"name": "pods.metrics.k8s.io", "annotations": {"api-approved.kubernetes.io": "unapproved"}},
+        "spec": {"group": "metrics.k8s.io", "scope": "Namespaced", "names": {"plural": "pods", "kind": "PodMetrics"},
+            "versions": [{"name": "v1beta1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}});
+    let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    shop.api().create(definitions, &definition).unwrap();
+    shop.kubectl("wait --for condition=Established crd/pods.metrics.k8s.io");
+    for (name, _) in shop.pods() {
+        let usage = json!({"apiVersion": "metrics.k8s.io/v1beta1", "kind": "PodMetrics", "metadata": {"name": name},
+            "timestamp": Timestamp(unix_time_s() * 1000).to_rfc3339(),
+            "containers": [{"name": "main", "usage": {"cpu": "100m", "memory": memory}}]});
+        let pods = "/apis/metrics.k8s.io/v1beta1/namespaces/default/pods";
+        shop.api().create(pods, &usage).unwrap();
+    }
+}
+
+fn field<'a>(letter: &'a Letter, name: &str) -> &'a str {
+    let mut pairs = letter.query().split('&');
+    pairs.find_map(|pair| pair.strip_prefix(name)).unwrap()
+}
+
 /// The service `storefront` of a Java program has 40 requests a second. Half of them fail in the bad seconds.
 fn answer(letter: &Letter, bad_seconds: &BTreeSet<i64>) -> Reply {
     let keys = ["dd-api-key", "dd-application-key"].map(|name| letter.header(name));
     if keys != [Some("key-1"), Some("key-2")] || letter.path() != "/api/v1/query" {
         return Reply::Status(403, json!({"errors": ["Forbidden"]}).to_string());
     }
-    let field = |name: &str| {
-        letter
-            .query()
-            .split('&')
-            .find_map(|pair| pair.strip_prefix(name))
-            .unwrap()
-    };
+    let field = |name| field(letter, name);
     let [from, to] = ["from=", "to="].map(|name| field(name).parse::<i64>().unwrap());
     // Each query ends with the step of its rollup.
     let queries = field("query=").trim_end_matches("%29").split("%29%2C");
