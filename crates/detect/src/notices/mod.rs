@@ -9,7 +9,7 @@ mod shortage;
 
 pub use certificate::certificate_expiry;
 pub use objects::{evicted, metrics_missing, stuck_terminating};
-pub use shortage::{lost_endpoints, shortage, unavailable};
+pub use shortage::{lost_endpoints, readiness_changed_at, shortage, unavailable};
 
 use crate::clues::{normalize, quoted};
 use regraft_model::{Clue, ObjectKey, Seconds, Signal, SignalClass, Timestamp};

@@ -94,7 +94,7 @@ fn stuck(
     now: Timestamp,
     rollout_wait: Seconds,
 ) -> Option<Stuck> {
-    let since = unready_since(pod).filter(|since| !is_standing(*since, now))?;
+    let since = readiness_changed_at(pod).filter(|since| !is_standing(*since, now))?;
     let after = |wait: Seconds, stuck: Stuck| (now >= since.plus(wait)).then_some(stuck);
     if let Some(scheduled) =
         condition(pod, "PodScheduled").filter(|scheduled| scheduled["status"] == "False")
@@ -126,7 +126,9 @@ fn stuck(
     }
 }
 
-fn unready_since(pod: &Object) -> Option<Timestamp> {
+/// When a pod last became ready or unready, or else was created.
+#[must_use]
+pub fn readiness_changed_at(pod: &Object) -> Option<Timestamp> {
     let changed = condition(pod, "Ready").and_then(|ready| time(&ready["lastTransitionTime"]));
     changed.or_else(|| time(&pod.0["metadata"]["creationTimestamp"]))
 }
@@ -153,7 +155,10 @@ pub fn unavailable(scene: &Scene<'_>, shortage: &str) -> Option<Signal> {
     let refused = scene.view.newest_replica_set();
     let refused =
         refused.and_then(|set| time(&condition(set, "ReplicaFailure")?["lastTransitionTime"]));
-    let changed = unready.filter_map(unready_since).chain(refused).max();
+    let changed = unready
+        .filter_map(readiness_changed_at)
+        .chain(refused)
+        .max();
     Some(notice(
         &workload.key(),
         SignalClass::Unavailable,

@@ -2,14 +2,17 @@
 //!
 //! Guarantees: a route of Argo Rollouts or Flagger gets none. Nor does a failure that a commit may explain: its revert comes first.
 
+use super::notices::known_since;
 use crate::{Feature, ObservedCluster, Rendered, Target};
 use regraft_detect::claims::CLAIMANTS;
+use regraft_detect::notices::readiness_changed_at;
 use regraft_detect::{is_live, is_ready};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{ImpactKind, ImpactStage};
 use regraft_model::plan::{Action, Adjustment};
 use regraft_model::{
-    Cause, Incident, Object, ObjectKey, Observation, Plan, Remedy, Signal, SignalClass, facts,
+    Cause, Incident, Object, ObjectKey, Observation, Plan, Remedy, Signal, SignalClass, Timestamp,
+    facts,
 };
 use regraft_render::{may_split, splits};
 use std::cmp::Reverse;
@@ -196,6 +199,7 @@ impl Backends<'_> {
             )],
             ..Signal::new(&key, SignalClass::FailingBackend, self.target.now, evidence)
         };
+        signal.since = self.first_seen(&signal, &drained).unwrap_or(signal.since);
         facts::WEIGHTS.set(&mut signal, weights);
         let has_no_pod = |workload| self.has_ready_pod(workload) == Some(false);
         facts::HAD_NO_POD.set(
@@ -203,6 +207,40 @@ impl Backends<'_> {
             drained.into_iter().all(has_no_pod).then_some(true),
         );
         Some(signal)
+    }
+
+    /// When an incident first had this failure. Neither a restart nor a moment without the notice begins it anew: the incident
+    /// would end before the notice counts again.
+    fn first_seen(&self, notice: &Signal, drained: &BTreeSet<&ObjectKey>) -> Option<Timestamp> {
+        let open = self.target.incidents().filter(|it| it.is_open());
+        let mut signals = open
+            .filter_map(|incident| incident.signals.get(&self.status.key.cluster))
+            .flatten();
+        let same = signals.find(|it| (it.class, &it.workload) == (notice.class, &notice.workload));
+        same.map(|signal| signal.since).or_else(|| {
+            let began = drained.iter().map(|workload| self.failing_since(workload));
+            let began = began.collect::<Option<Vec<_>>>()?.into_iter().max()?;
+            known_since(self.target, notice, began)
+        })
+    }
+
+    fn failing_since(&self, workload: &ObjectKey) -> Option<Timestamp> {
+        if self.has_ready_pod(workload)? {
+            return Some(
+                self.status
+                    .traffic
+                    .service(workload)?
+                    .impact
+                    .as_ref()?
+                    .since,
+            );
+        }
+        self.pods_changed_at(workload)
+    }
+
+    fn pods_changed_at(&self, workload: &ObjectKey) -> Option<Timestamp> {
+        let view = self.observed.view_of(self.observed.live.get(workload)?);
+        view.pods.into_iter().filter_map(readiness_changed_at).max()
     }
 
     fn recovered(&self, route: &Object) -> Option<Signal> {
@@ -228,6 +266,9 @@ impl Backends<'_> {
             self.target.now,
             evidence,
         );
+        let changes = drained.iter().filter_map(|it| self.pods_changed_at(it));
+        let began = changes.fold(ended_at, Timestamp::max);
+        signal.since = known_since(self.target, &signal, began).unwrap_or(signal.since);
         let weights = values.into_iter().map(Adjustment::reversed);
         facts::WEIGHTS.set(&mut signal, Vec::from_iter(weights));
         facts::SHIFTED_BY.set(&mut signal, plan.id.to_string());

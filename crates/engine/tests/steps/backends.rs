@@ -94,6 +94,40 @@ fn the_weight_comes_back_once_and_later_weights_are_a_persons() {
 }
 
 #[test]
+fn a_proposal_outlasts_a_restart_and_a_moment_in_which_the_backend_is_ready() {
+    let mut world = start();
+    world.crash("green", "disk error");
+    world.wait(30);
+    world.restart();
+    world.wait(30);
+    world.settle("green");
+    world.wait(2);
+    world.crash("green", "disk error");
+    world.wait(30);
+    let all = of_class(&world, SignalClass::FailingBackend);
+    let phases = Vec::from_iter(all.iter().map(|incident| incident.phase));
+    assert_eq!(phases, [Phase::Proposed], "{all:#?}");
+}
+
+#[test]
+fn a_restart_opens_no_incident_for_a_shift_that_a_person_has_vetoed() {
+    let mut world = start();
+    world.crash("green", "disk error");
+    world.wait(30);
+    let proposed = of_class(&world, SignalClass::FailingBackend).remove(0);
+    world.replicate(&Command::Veto {
+        fingerprint: proposed.plan.as_ref().map(regraft_remedy::identity),
+        incident: proposed.id,
+        reason: "blue cannot take it all".to_owned(),
+    });
+    world.wait(30);
+    world.restart();
+    world.wait(60);
+    let all = of_class(&world, SignalClass::FailingBackend);
+    assert_eq!(all.len(), 1, "{all:#?}");
+}
+
+#[test]
 fn a_shift_that_breaks_the_other_backend_is_not_verified() {
     let mut world = approved();
     world.wait(5);
@@ -104,10 +138,12 @@ fn a_shift_that_breaks_the_other_backend_is_not_verified() {
 }
 
 #[test]
-fn after_another_commit_the_way_back_is_only_proposed() {
+fn after_another_commit_the_way_back_is_only_proposed_and_outlasts_a_restart() {
     let mut world = shifted();
     world.push(&site(2, [100, 0]));
     world.settle("green");
+    world.wait(120);
+    world.restart();
     world.wait(120);
     let phases = Vec::from_iter(
         of_class(&world, SignalClass::BackendRecovered)
