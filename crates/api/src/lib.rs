@@ -109,4 +109,6 @@ pub use story::{
 pub use unresolved::{Unresolved, remaining_fault, statuses_of, unresolved};
 pub use validation::ValidationDocument;
 pub use waits::{Suspended, suspended};
-pub use words::{after_colon, age, answered, delivered, next, span, standing, waiting};
+pub use words::{
+    after_colon, age, answered, delivered, next, span, standing, waiting, waiting_briefly,
+};

@@ -8,6 +8,7 @@ use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Answer, Delivery};
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
+use regraft_remedy::account::utc;
 
 pub use regraft_model::figures::{age, span};
 
@@ -30,7 +31,7 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
             if incident.waits_for.is_empty() {
                 String::new()
             } else {
-                format!(", waiting for {}", waiting(incident))
+                format!(", waiting for {}", waiting_briefly(incident))
             }
         ),
     }
@@ -39,12 +40,26 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
 /// What an incident waits for. The executor's words may cite anybody, so only regraft's request for a decision keeps its commands.
 #[must_use]
 pub fn waiting(incident: &Incident) -> String {
-    let request = waits::decision(incident);
-    if request.reason.is_empty() && incident.waits_for == request.to_string() {
+    if awaits_decision(incident) {
         incident.waits_for.clone()
     } else {
         quoted(&incident.waits_for)
     }
+}
+
+/// Like [`waiting`], but a request for a decision leaves out its commands and its deadline, which [`next`] gives.
+#[must_use]
+pub fn waiting_briefly(incident: &Incident) -> String {
+    if awaits_decision(incident) {
+        format!("approval by {}", waits::approver(incident, "an operator"))
+    } else {
+        waiting(incident)
+    }
+}
+
+fn awaits_decision(incident: &Incident) -> bool {
+    let request = waits::decision(incident);
+    request.reason.is_empty() && incident.waits_for == request.to_string()
 }
 
 /// The one thing that comes next, and who does it.
@@ -70,7 +85,7 @@ pub fn next(document: &IncidentDocument) -> String {
     if regraft_model::waiting::is_silenced(incident) {
         return format!(
             "a silence in Alertmanager pauses this repair. Expire the silence or commit a fix; regraft gives up at {}",
-            incident.deadline
+            utc(incident.deadline)
         );
     }
     match incident.phase {
@@ -79,11 +94,14 @@ pub fn next(document: &IncidentDocument) -> String {
             "many workloads are failing, so look for a shared cause. regraft resumes repairs when fewer of them fail."
                 .to_owned()
         }
-Phase::Proposed if regraft_model::waiting::is_approval_blocked(incident) => format!(
-"someone with permission to merge into {} must merge the proposal, or remove what blocks regraft's merge, before {}", incident.branch, incident.deadline),
+        Phase::Proposed if regraft_model::waiting::is_approval_blocked(incident) => format!(
+            "someone with permission to merge into {} must merge the proposal, or remove what blocks regraft's merge, before {}",
+            incident.branch,
+            utc(incident.deadline)
+        ),
         Phase::Proposed if incident.is_approved() => format!(
             "regraft will commit the approved repair once its guards and the Git server allow it, or give up at {}",
-            incident.deadline
+            utc(incident.deadline)
         ),
         Phase::Proposed if incident.is_queued() => format!(
             "regraft will commit the repair once its rate limits allow it. `regraft approve {id} --diff {hash}` commits it now."
@@ -91,7 +109,7 @@ Phase::Proposed if regraft_model::waiting::is_approval_blocked(incident) => form
         Phase::Proposed => format!(
             "{} must run `regraft approve {id} --diff {hash}` or `regraft veto {id} --reason ...`, before {}",
             waits::approver(incident, "someone"),
-            incident.deadline
+            utc(incident.deadline)
         ),
         Phase::Open if incident.is_observed() && !incident.is_approved() => format!(
             "fix the failure yourself, or let regraft commit this repair with `regraft approve {id} --diff {hash}`"
@@ -99,18 +117,18 @@ Phase::Proposed if regraft_model::waiting::is_approval_blocked(incident) => form
         _ if incident.was_made_worse() => advice::left_to_people(incident),
         _ if regraft_model::waiting::is_stalled(incident) => format!(
             "the repair is committed, but someone must unblock its deployment. regraft will then verify it, or give up at {}",
-            incident.deadline
+            utc(incident.deadline)
         ),
         Phase::Open => format!(
             "regraft will decide again when something changes, or give up at {}",
-            incident.deadline
+            utc(incident.deadline)
         ),
         Phase::Planned | Phase::Locked => {
             format!("regraft is about to commit the repair; to stop it, run `regraft veto {id} --reason ...`")
         }
         Phase::Committed => format!(
             "regraft is checking that every cluster stays healthy. It will wait for that until {}",
-            incident.deadline
+            utc(incident.deadline)
         ),
     }
 }

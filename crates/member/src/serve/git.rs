@@ -11,6 +11,7 @@ mod release_changes;
 mod reload;
 mod replay;
 mod repositories;
+mod searches;
 mod trial_push;
 mod work;
 

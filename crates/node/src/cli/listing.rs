@@ -4,7 +4,7 @@ use super::page::Page;
 use super::table::{Shown, Width, one_line, or_dash, table, table_where};
 use regraft_api::{
     ApplicationDocument, ClusterDocument, Contact, ListedIncident, MemberDocument, MetricsSource,
-    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, waiting,
+    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, waiting, waiting_briefly,
 };
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
@@ -225,6 +225,9 @@ pub(super) fn incidents(mut rows: Vec<ListedIncident>, look: Look) -> String {
                 short(row.repairs().last().map(|it| it.committed)),
                 match row.unresolved {
                     Some(state) => format!("the service to recover ({})", unresolved(state)),
+                    None if row.is_open() && matches!(look.width, Width::Columns(_)) => {
+                        waiting_briefly(&row)
+                    }
                     None if row.is_open() => waiting(&row),
                     None => String::new(),
                 },

@@ -10,7 +10,7 @@ use regraft_api::{
 use regraft_model::Cause;
 use regraft_model::finding::{Change, Finding};
 use regraft_model::incident::{Grade, Incident};
-use regraft_model::plan::{Action, Answer, GuardResult, Plan, Rejected};
+use regraft_model::plan::{Action, Answer, Guard, GuardResult, Plan, Rejected};
 
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
@@ -99,8 +99,21 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
             after_colon(&quoted(&evidence.text))
         ));
     }
-    if let Some(causes) = &story.diagnosis
+    let account = &story.account;
+    if !story.suspects.is_empty() && !account.confidence.is_empty() {
+        out.heading(&format!(
+            "Why regraft believes this ({} confidence)",
+            account.confidence
+        ));
+        for reason in &account.reasons {
+            out.line(&format!("  {reason}"));
+        }
+        for doubt in &account.doubts {
+            out.line(&format!("  But: {doubt}"));
+        }
+    } else if let Some(causes) = &story.diagnosis
         && causes.cause != Cause::Unknown
+        && !story.why.contains(&causes.summary)
     {
         out.line(&format!("  {}", causes.summary));
     }
@@ -146,11 +159,12 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
             out.line(&format!("    ({} more lines)", lines.len() - shown));
         }
     }
+    // The headline and the field Mode already say what the mode does to the repair.
     let objections = story
         .guards
         .iter()
-        .filter(|guard| guard.answer != Answer::Passed);
-    guards(out, &Vec::from_iter(objections.cloned()), &[]);
+        .filter(|result| result.answer != Answer::Passed && result.guard != Guard::Mode);
+    guards(out, &objections.cloned().collect::<Vec<_>>(), &[]);
 }
 
 fn details(out: &mut Page, document: &IncidentDocument, story: &Story) {

@@ -88,10 +88,26 @@ fn a_repository_without_configuration_is_deployed_healed_and_moved_into_git() {
 
     let kept = home.path().join(".local/state/regraft/.regraft/fleet.yaml");
     std::fs::write(&kept, std::fs::read_to_string(&kept).unwrap() + QUICK).unwrap();
-    home.refused(&["--path", "charts/wiki"], 2, "OtherConfiguration");
+    home.refused(
+        &["--path", "apps/shop", "-n", "moved"],
+        2,
+        "OtherConfiguration",
+    );
+    let another = ["--path", "apps/blog/base", "-n", "notes"];
+    let plan = home.refused(&another, 5, "NotConfirmed");
+    assert!(
+        plan.contains("creates Namespace notes and ConfigMap blog"),
+        "{plan}"
+    );
     home.refused(&["--mode", "auto"], 5, "NotConfirmed");
-    let mut member = home.up(home.path(), &["--mode", "propose"]);
+    let mut member = home.up(
+        home.path(),
+        &[&another[..], &["--mode", "propose", "--yes"]].concat(),
+    );
     a_bad_commit_gets_its_revert_on_a_branch(&home, &origin, &person);
+    plane
+        .kubectl(["get", "configmap", "blog", "-n", "notes"])
+        .unwrap();
     init_moves_the_applications_into_git(&home, &plane, &person);
     doctor_finds_a_missing_namespace(&home, &person);
     assert!(member.stop().unwrap().success());

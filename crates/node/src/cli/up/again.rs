@@ -117,10 +117,9 @@ fn difference_of_folders(
         ));
     };
     let (_, fleet) = unconfigured::stored(folder)?;
-    let is_same = args.folders.agree_with(&fleet)?;
-    Ok((!is_same).then(|| {
+    Ok(args.folders.moves_any(&fleet)?.then(|| {
         format!(
-            "deploys other folders or namespaces, which {} lists",
+            "deploys into a different namespace, which is set in {}",
             folder.path.display()
         )
     }))

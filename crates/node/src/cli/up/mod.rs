@@ -4,12 +4,13 @@
 //! no regraft.yaml yet: context ─ url ─ credentials ─ survey ─┬─ cluster in .regraft/ ─┬─ plan ─ "yes" ─ folder ─┬─> regraft serve
 //!                         │                                  └─ unconfigured: folders ┘                         │
 //!                         └─ alongside <──────────────────────────┘ Flux or Argo CD applies them ───── folder ─┤
-//! regraft.yaml:        again ─ a new mode, prefix or source ────────────────────────────────────────────────────┘
+//! regraft.yaml:        again ─ a new folder, mode, prefix or source ────────────────────────────────────────────┘
 //! ```
 //!
 //! Guarantees: before the confirmation it changes no cluster, and leaves no file but the charts that it downloaded. It changes
-//! existing files only for --git, --source or --mode. It never writes or prints a secret. Without a terminal it asks nothing.
+//! existing files only for --path, --git, --source or --mode. It never writes or prints a secret. Without a terminal it asks nothing.
 
+mod add;
 mod again;
 mod alongside;
 mod cluster;
@@ -135,6 +136,7 @@ pub(super) fn run(args: &UpArgs) -> Result<(), Failure> {
 fn update(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure> {
     let config = again::check(args, folder)?;
     folder.check_ports(args, &config)?;
+    add::new_folders(args, &config, scratch)?;
     let mut repositories = config.repositories.iter();
     let keeps_applications = repositories.any(|repository| repository.default_config.is_some());
     let is_about_own = (args.names_repository() && !config.repositories.is_empty())

@@ -56,14 +56,7 @@ impl Plan {
             ),
         ];
         for application in &applications {
-            lines.push(line_of(application));
-            let effect = self.effects.get(&application.name).map(Effect::in_full);
-            lines.extend(
-                effect
-                    .into_iter()
-                    .flatten()
-                    .map(|line| format!("    {line}")),
-            );
+            lines.extend(lines_of(application, self.effects.get(&application.name)));
         }
         if !others.is_empty() {
             lines.push(format!(
@@ -142,6 +135,14 @@ pub(super) fn repairs_in(mode: Mode) -> &'static str {
         Mode::Propose => "proposes repairs",
         Mode::Auto => "commits repairs",
     }
+}
+
+/// An application, and below it what it would create or change.
+pub(super) fn lines_of(application: &Application, effect: Option<&Effect>) -> Vec<String> {
+    let changes = effect.into_iter().flat_map(Effect::in_full);
+    std::iter::once(line_of(application))
+        .chain(changes.map(|line| format!("    {line}")))
+        .collect()
 }
 
 fn line_of(application: &Application) -> String {

@@ -10,11 +10,11 @@ use super::survey::{self, FetchedBranch};
 use super::{UpArgs, act, alongside, for_shell, plan, print, usage};
 use crate::cli::api_server::ContextServer;
 use crate::cli::complain;
-use regraft_config::{ConfigFolder, MemberConfig};
+use regraft_config::{ConfigFolder, MemberConfig, Repository};
 use regraft_manifests::{Sources, errors};
 use regraft_model::Object;
 use regraft_model::access::Access;
-use regraft_model::config::{CONFIG_FOLDER, Fleet, Mode};
+use regraft_model::config::{Application, CONFIG_FOLDER, Fleet, Mode};
 use regraft_model::deployer::Tool;
 use regraft_model::id::ApplicationName;
 use regraft_model::problem::Problem;
@@ -42,7 +42,7 @@ pub(super) struct Applications {
 }
 
 /// The cluster that the folders are compared with.
-struct Cluster<'a> {
+pub(super) struct Cluster<'a> {
     server: &'a ContextServer,
     deployed: Deployed,
     repository: &'a Address,
@@ -54,12 +54,7 @@ pub(super) fn choose(
     (context, server): (&Context, Option<&ContextServer>),
     person: &Person,
 ) -> Result<Choice, Failure> {
-    let cluster = server.map(|server| Cluster {
-        server,
-        // A user who may not list the objects of Flux and Argo CD still sees their marks on the live objects.
-        deployed: Deployed::through(server).unwrap_or_default(),
-        repository: address,
-    });
+    let cluster = server.map(|server| Cluster::new(server, address));
     let mut chosen =
         folders::candidates(&clone.sources(&DefaultConfig::default())?, &args.folders)?;
     if args.folders.paths()?.is_empty() {
@@ -95,13 +90,12 @@ pub(super) fn choose(
         .clone()
         .unwrap_or_else(|| alongside::cluster_name(&context.name));
     let text = fleet_file::text(&name, chosen, args.mode().unwrap_or_default());
-    let (files, sources) = pinned(clone, text)?;
+    let files = DefaultConfig([(fleet_file::NAME.to_owned(), text.into_bytes())].into());
+    let (files, sources) = pinned(clone, files)?;
     let mut effects = BTreeMap::new();
     for (name, application) in &sources.fleet.applications {
         let Some(cluster) = &cluster else { break };
-        let built = sources.render(application, None)?.objects;
-        let objects = Vec::from_iter(built.into_iter().map(|built| built.object));
-        let effect = cluster.compare(&application.path, &objects, application.access.clone());
+        let effect = cluster.effect_of(&sources, application)?;
         if let Some(tool) = effect.deployer {
             if accepts_alongside(tool, &application.path, person)? {
                 return Ok(Choice::Alongside(Deployed::read(context)?));
@@ -117,7 +111,26 @@ pub(super) fn choose(
     }))
 }
 
-impl Cluster<'_> {
+impl<'a> Cluster<'a> {
+    pub(super) fn new(server: &'a ContextServer, repository: &'a Address) -> Self {
+        Self {
+            server,
+            // A user who may not list the objects of Flux and Argo CD still sees their marks on the live objects.
+            deployed: Deployed::through(server).unwrap_or_default(),
+            repository,
+        }
+    }
+
+    pub(super) fn effect_of(
+        &self,
+        sources: &Sources,
+        application: &Application,
+    ) -> Result<Effect, Failure> {
+        let built = sources.render(application, None)?.objects;
+        let objects: Vec<_> = built.into_iter().map(|built| built.object).collect();
+        Ok(self.compare(&application.path, &objects, application.access.clone()))
+    }
+
     fn compare_all(&self, candidates: &[Candidate]) -> Vec<Option<Effect>> {
         if candidates.len() > 1 {
             complain("Comparing them with the cluster\n");
@@ -169,7 +182,7 @@ fn accepts_alongside(tool: Tool, path: &str, person: &Person) -> Result<bool, Fa
     ))
 }
 
-fn already_deployed(tool: Tool, path: &str, address: &Address) -> Failure {
+pub(super) fn already_deployed(tool: Tool, path: &str, address: &Address) -> Failure {
     Failure::new(
         Exit::Refused,
         "AlreadyDeployed",
@@ -189,8 +202,10 @@ fn alongside_command(address: &Address) -> String {
 }
 
 /// The configuration with the lock files that its Applications need. It fails if a member could not apply them.
-fn pinned(clone: &FetchedBranch, fleet: String) -> Result<(DefaultConfig, Sources), Failure> {
-    let mut files = DefaultConfig([(fleet_file::NAME.to_owned(), fleet.into_bytes())].into());
+pub(super) fn pinned(
+    clone: &FetchedBranch,
+    mut files: DefaultConfig,
+) -> Result<(DefaultConfig, Sources), Failure> {
     let sources = clone.sources(&files)?;
     let (mut resolver, revision) = (Resolver::new(sources.fetcher()), sources.files()?);
     for (name, application) in &sources.fleet.applications {
@@ -287,6 +302,18 @@ pub(super) fn with_mode(
     Ok(files)
 }
 
+/// The repository whose Applications the member keeps, with its position in regraft.yaml and their folder.
+pub(super) fn local_repository(
+    member: &MemberConfig,
+) -> Result<(usize, &Repository, &ConfigFolder), Failure> {
+    let mut repositories = member.repositories.iter().enumerate();
+    repositories
+        .find_map(|(index, repository)| {
+            Some((index, repository, repository.default_config.as_ref()?))
+        })
+        .ok_or_else(configured_in_git)
+}
+
 /// A later run with --mode. It also takes the credentials that pushing needs.
 pub(super) fn change_mode(
     args: &UpArgs,
@@ -295,13 +322,7 @@ pub(super) fn change_mode(
     mode: Mode,
     scratch: &Path,
 ) -> Result<(), Failure> {
-    let mut repositories = member.repositories.iter().enumerate();
-    let local = repositories.find_map(|(index, repository)| {
-        Some((index, repository, repository.default_config.as_ref()?))
-    });
-    let Some((index, repository, config_folder)) = local else {
-        return Err(configured_in_git());
-    };
+    let (index, repository, config_folder) = local_repository(member)?;
     let (address, clone) = survey::again(args, repository, scratch)?;
     let (before, _) = stored(config_folder)?;
     let files = if clone.is_configured()? {

@@ -3,17 +3,30 @@
 use super::{Candidate, names, shown};
 use crate::cli::up::plan::quoted;
 use regraft_model::config::{CONFIG_API_VERSION, Mode};
+use std::collections::BTreeSet;
 
 /// The file's name below `.regraft/`.
 pub(in crate::cli::up) const NAME: &str = "fleet.yaml";
 const MODE_FIELD: &str = "  mode: ";
 
-pub(in crate::cli::up) fn text(cluster: &str, mut chosen: Vec<Candidate>, mode: Mode) -> String {
-    names::make_unique(&mut chosen);
+pub(in crate::cli::up) fn text(cluster: &str, chosen: Vec<Candidate>, mode: Mode) -> String {
+    format!(
+        "# `regraft reference` lists every field.\napiVersion: {CONFIG_API_VERSION}\nkind: Cluster\nmetadata:\n  name: {}\n{}",
+        scalar(cluster),
+        applications(cluster, chosen, mode, BTreeSet::new())
+    )
+}
+
+/// Documents to append to a file that already has the Applications in `taken`.
+pub(in crate::cli::up) fn applications(
+    cluster: &str,
+    mut chosen: Vec<Candidate>,
+    mode: Mode,
+    taken: BTreeSet<String>,
+) -> String {
+    names::make_unique(&mut chosen, taken);
     let cluster = scalar(cluster);
-    let mut text = format!(
-        "# `regraft reference` lists every field.\napiVersion: {CONFIG_API_VERSION}\nkind: Cluster\nmetadata:\n  name: {cluster}\n"
-    );
+    let mut text = String::new();
     for candidate in chosen {
         text += &format!(
             "---\napiVersion: {CONFIG_API_VERSION}\nkind: Application\nmetadata:\n  name: {}\nspec:\n  path: {}\n  clusters: [{cluster}]\n  namespace: {}\n",

@@ -71,6 +71,28 @@ impl FolderArgs {
             && self.namespace.as_ref().is_none_or(has_namespace))
     }
 
+    /// The folders of `--path` that none of these Applications deploys.
+    pub(super) fn new_paths(&self, fleet: &Fleet) -> Result<BTreeSet<String>, Failure> {
+        let mut paths = self.paths()?;
+        for application in fleet.applications.values() {
+            paths.remove(&application.path);
+        }
+        Ok(paths)
+    }
+
+    /// Whether `--namespace` would move one of these Applications.
+    pub(super) fn moves_any(&self, fleet: &Fleet) -> Result<bool, Failure> {
+        let paths = self.paths()?;
+        let mut named = fleet
+            .applications
+            .values()
+            .filter(|application| paths.is_empty() || paths.contains(&application.path));
+        Ok(self
+            .namespace
+            .as_ref()
+            .is_some_and(|namespace| named.any(|application| application.namespace != *namespace)))
+    }
+
     /// The folders of `--path` as Applications write them: `./apps/shop/` is `apps/shop`, and `.` is the empty path.
     pub(super) fn paths(&self) -> Result<BTreeSet<String>, Failure> {
         let normal = |path: &String| {

@@ -40,9 +40,8 @@ pub(super) fn of_folder(repository: &str, path: &str) -> String {
     }
 }
 
-/// Numbers the Applications that would share a name.
-pub(super) fn make_unique(candidates: &mut [Candidate]) {
-    let mut taken = BTreeSet::new();
+/// Numbers the Applications that would share a name with each other, or with those that are `taken`.
+pub(super) fn make_unique(candidates: &mut [Candidate], mut taken: BTreeSet<String>) {
     for candidate in candidates {
         let plain = candidate.name.clone();
         let mut number = 1;
