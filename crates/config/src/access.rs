@@ -26,7 +26,7 @@ impl Check<'_> {
                 self.wrong(
                     url,
                     "BadUrl",
-                    "this kind of credentials cannot be used with the URL",
+                    "these credentials cannot be used with this kind of URL",
                     action,
                 );
             }

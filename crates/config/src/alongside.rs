@@ -186,7 +186,7 @@ pub(super) fn read(
             name,
             names(),
             "`clusters` has no",
-            "add it there with its kubeconfig",
+            "add the cluster to `clusters`, with its kubeconfig",
         );
         ClusterName::from(name.value.as_str())
     };

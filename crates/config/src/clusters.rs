@@ -103,7 +103,7 @@ impl Check<'_> {
             (_, true) => (
                 "Conflict",
                 "a cluster with an agent cannot have a kubeconfig, because the agent uses its own credentials",
-                "remove `kubeconfig` and `context`, or `agent`",
+                "remove either `agent`, or both `kubeconfig` and `context`",
             ),
         };
         self.wrong(&cluster.name, reason, message, action);

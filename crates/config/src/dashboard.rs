@@ -187,7 +187,7 @@ pub(super) fn read(check: &mut Check<'_>, written: &Written, teams: &[Team]) -> 
             &oidc.issuer,
             "MissingField",
             "single sign-on needs a redirect URL, and `dashboard.url` is missing",
-            "add it, and register URL/auth/callback at the provider",
+            "set `dashboard.url`, and register that URL followed by `/auth/callback` at the identity provider",
         );
     }
     Dashboard {

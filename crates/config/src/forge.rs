@@ -151,9 +151,8 @@ pub(super) fn read(
     };
     let token = match (credential, &written.url) {
         (Credential::GitHubApp, Some(url)) if !is_same_server => {
-            let message =
-                "regraft sends the GitHub App's token only to the repository's own server";
-            let action = "remove `forge.url`, or set it to that server's API";
+            let message = "`forge.url` points to another server, but regraft sends the GitHub App's token only to the repository's own server";
+            let action = "remove `forge.url`, or set it to the API of the repository's server";
             check.wrong(url, "BadUrl", message, action);
             return None;
         }

@@ -8,7 +8,7 @@ use serde_saphyr::{Error, UserMessageFormatter};
 const SECRET_FIELDS: [&str; 5] = ["password", "token", "passphrase", "sshKey", "privateKey"];
 
 /// What to do about no configuration at all.
-pub(super) const MINIMUM: &str = "let `regraft up` write one; the shortest configuration has three lines: `member: {id: 1}`, `cluster: home` and `dataDir: data`";
+pub(super) const MINIMUM: &str = "let `regraft up` write a configuration file; the shortest configuration has three lines: `member: {id: 1}`, `cluster: home` and `dataDir: data`";
 
 /// Longest value that a message repeats, in characters.
 const VALUE_CHARS_MAX: usize = 40;
@@ -100,7 +100,7 @@ fn explain(file: &str, text: &str, error: &Error) -> Problem {
         Error::MultipleDocuments { .. } => (
             "Invalid",
             "the file contains more than one YAML document".to_owned(),
-            "keep one, without `---` after it".to_owned(),
+            "keep one document, without `---` after it".to_owned(),
         ),
         Error::NullIntoString { .. } => (
             "WrongType",

@@ -217,7 +217,7 @@ impl Check<'_> {
             self.wrong(
                 url,
                 "Ambiguous",
-                "more than one of password, token, SSH key and GitHub App is given for this repository",
+                "this repository has more than one kind of credentials (password, token, SSH key or GitHub App)",
                 "keep one of them",
             );
         }

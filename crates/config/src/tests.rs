@@ -463,5 +463,5 @@ log:
 #[test]
 fn a_file_that_is_not_there_is_named() {
     let problems = read(Path::new("/nowhere/member.yaml"), Purpose::Run).unwrap_err();
-    insta::assert_snapshot!(problems[0].to_string(), @r#"/nowhere/member.yaml: Unreadable: the member's configuration cannot be read: No such file or directory (os error 2) (pass its path with --config, or let `regraft up` write one; the shortest configuration has three lines: `member: {id: 1}`, `cluster: home` and `dataDir: data`)"#);
+    insta::assert_snapshot!(problems[0].to_string(), @r#"/nowhere/member.yaml: Unreadable: the member's configuration cannot be read: No such file or directory (os error 2) (pass its path with --config, or let `regraft up` write a configuration file; the shortest configuration has three lines: `member: {id: 1}`, `cluster: home` and `dataDir: data`)"#);
 }

@@ -37,7 +37,7 @@ impl Check<'_> {
                 location: location(self.file, &name.referenced),
                 severity: Severity::Warning,
                 reason: "NoSigningKey".to_owned(),
-                message: format!("`{}` has `verify` without `sign`: regraft can only propose repairs, also with `mode: auto`", name.value),
+                message: format!("`{}` has `verify` without `sign`: regraft can only propose repairs, even with `mode: auto`", name.value),
                 action: "set `sign.keyFile`, and add its public key to `verify.keyFiles`".to_owned(),
             });
         }

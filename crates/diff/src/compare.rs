@@ -425,7 +425,7 @@ pub(crate) fn foreign_inventory(
     let blocked = (!other.is_empty() && other != desired.installation).then(|| Blocked {
         reason: SyncReason::ForeignInstallation.to_string(),
         message: format!(
-            "{} is already reconciled by the installation `{other}`; remove the application from one of the two, or run \
+            "{} is already reconciled by the installation `{other}`; remove the application from one of the two installations, or run \
              `regraft take-over {other}` if that installation no longer exists",
             desired.target
         ),
@@ -463,7 +463,9 @@ fn ownership(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Ownership
     if let Some(other) = foreign {
         return taken(
             SyncReason::ForeignInstallation.as_str(),
-            format!("{key} belongs to the installation `{other}`; remove it from one of the two"),
+            format!(
+                "{key} belongs to the installation `{other}`; remove it from one of the two installations"
+            ),
         );
     }
     let other = match live.label(APPLICATION_LABEL) {
@@ -475,7 +477,7 @@ fn ownership(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Ownership
         Claim::By(_) => taken(
             SyncReason::OtherApplication.as_str(),
             format!(
-                "{key} belongs to the application `{other}`, which also defines it; remove it from one of the two"
+                "{key} belongs to the application `{other}`, which also defines it; remove it from one of the two applications"
             ),
         ),
         Claim::Maybe { why, .. } => taken(

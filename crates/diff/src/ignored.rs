@@ -75,7 +75,7 @@ pub(crate) fn notice(left: &[(ObjectKey, LeftField)]) -> Option<Notice> {
     Some(Notice {
         reason: LEFT_TO_OTHERS,
         message: format!(
-            "{key}: regraft leaves {} to {} until Git changes that field{more}",
+            "{key}: regraft leaves {} to {}, and does not reset that field until it changes in Git{more}",
             field.path,
             writer.unwrap_or("another writer")
         ),

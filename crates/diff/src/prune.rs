@@ -93,7 +93,7 @@ pub fn retire(
                     reason: NEEDS_CONFIRMATION.to_owned(),
                     message: format!(
                         "{} was removed from Git, and its deletionPolicy is Delete: {} would be deleted ({}); confirm with \
-                         `regraft confirm-delete {}`, or restore it in Git",
+                         `regraft confirm-delete {}`, or restore the application in Git",
                         target.application,
                         counted(keys.len(), "object"),
                         named(&keys),

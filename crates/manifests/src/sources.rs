@@ -458,7 +458,7 @@ impl<'a> Asked<'a> {
             severity: Severity::Error,
             reason: "SharedObject".to_owned(),
             message: format!("the application `{}` also defines {key}", other.name),
-            action: "remove it from one of the two".to_owned(),
+            action: "remove it from one of the two applications".to_owned(),
         };
         Some(((place == *at).then_some(other), problem))
     }

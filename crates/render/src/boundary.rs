@@ -65,7 +65,7 @@ pub(crate) fn healing_stopped(location: Location, why: &str) -> Problem {
         location,
         HEALING_STOPPED,
         format!("{why}, so regraft repairs nothing in this repository"),
-        "correct the Boundary; syncing continues meanwhile",
+        "correct the Boundary; until then, regraft still syncs the applications",
     )
 }
 
@@ -80,7 +80,7 @@ fn names<'n>(reader: &mut Reader<'_>, spec: Fields<'n>, field: &str) -> Vec<(&'n
             *at,
             "TooMany",
             format!("`spec.{field}` has {} names", names.len()),
-            format!("write at most {MAX_NAMES}, or a prefix such as `shop-*`"),
+            format!("list at most {MAX_NAMES} names, or use a prefix such as `shop-*`"),
         );
         return Vec::new();
     }

@@ -50,7 +50,7 @@ fn texts<'a>(object: &'a Node, field: &str) -> impl Iterator<Item = &'a str> {
 pub(crate) fn withhold(problem: &mut Problem) {
     "the message is hidden, because it may quote a decrypted value"
         .clone_into(&mut problem.message);
-    "run `regraft validate`; if it finds nothing, run it on a decrypted copy"
+    "run `regraft validate`; if it finds nothing, run it on a decrypted copy of the file"
         .clone_into(&mut problem.action);
 }
 

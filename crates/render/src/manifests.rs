@@ -100,7 +100,7 @@ fn render_built(application: &Application, built: &Built, validation: Validation
     render.doubts.push(Doubt {
         path: String::new(),
         mark: BUILT_MARK.to_owned(),
-        why: "is built by kustomize or Helm, and was not before".to_owned(),
+        why: "used to contain plain manifests, and is now built by kustomize or Helm".to_owned(),
         holds: Holds::Nothing,
     });
     render.finish(application)
@@ -437,7 +437,7 @@ impl Render {
                 application.location.clone(),
                 "NothingToApply",
                 format!("`{}` {what}", application.path),
-                "correct `spec.path`, or remove the Application; until then nothing is deleted",
+                "correct `spec.path`, or remove the Application; until then, regraft deletes none of its objects",
             ));
         }
         self.report_unapplied(application, &scopes, &first);

@@ -272,7 +272,10 @@ impl Parts<'_, '_> {
         let (text, at) = self.reader.required(fields, field)?;
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._:".contains(c);
         if text.len() > MAX_NAME_BYTES || !text.chars().all(is_plain) {
-            let message = format!("`{field}` is `{}`", excerpt(text));
+            let message = format!(
+                "`{field}` is `{}`, which is not a valid name",
+                excerpt(text)
+            );
             self.reader.fail(
                 at,
                 "InvalidName",

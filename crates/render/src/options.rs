@@ -159,7 +159,7 @@ fn reference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Reference {
             fields.at(),
             "MissingField",
             "`path` is missing: regraft reads values from Git, not from the cluster",
-            "add `path` with the file or folder that holds the object, from the root of the repository",
+            "set `path` to the file or folder that contains the object, relative to the root of the repository",
         );
     }
     Reference {

@@ -146,7 +146,10 @@ fn threshold(reader: &mut Reader<'_>, fields: Fields<'_>, issue: Issue) -> Optio
 fn severity(issue: Issue) -> Option<Unit> {
     let (range, meaning) = match issue {
         Issue::HighMemoryUsage => (0.0..=1.0, "for example 0.9 for 90% of the limit"),
-        Issue::CpuThrottling => (0.0..=1.0, "the throttled fraction, such as 0.25 for 25%"),
+        Issue::CpuThrottling => (
+            0.0..=1.0,
+            "the fraction of CPU periods that are throttled, such as 0.25 for 25%",
+        ),
         Issue::VolumeFull => (
             0.0..=1.0,
             "the fraction of the volume in use, such as 0.85 for 85%",

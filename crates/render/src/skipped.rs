@@ -190,7 +190,7 @@ impl Place<'_> {
         let action = if objects.is_empty() {
             "no action is needed"
         } else {
-            "rename it if it is to be applied, or move it out of the application's path"
+            "rename it if regraft should apply it, or move it out of the application's path"
         };
         self.warning("Hidden", why, action, Holds::These(objects))
     }

@@ -191,7 +191,10 @@ pub(crate) fn path_in(reader: &mut Reader<'_>, fields: Fields<'_>, main: &Source
             let parts = path.split('/').filter(|part| !matches!(*part, "" | "."));
             let parts: Vec<&str> = [root.as_str()].into_iter().chain(parts).collect();
             if parts.contains(&"..") || path.contains(['\\', '\0', '\n']) {
-                let message = format!("`spec.path` `{}` is not in the source", excerpt(path));
+                let message = format!(
+                    "`spec.path` `{}` is not a path inside the source",
+                    excerpt(path)
+                );
                 reader.fail(at, "UnsafePath", message, "use a folder such as `deploy`");
             }
             parts.join("/")

@@ -237,7 +237,7 @@ fn warning(path: &str, taken: &[(String, Position)]) -> Option<Problem> {
         ..problem(
             first.of(path),
             "NotYours",
-            format!("{named} {verb} ignored, because only the cluster or regraft may set that"),
+            format!("{named} {verb} ignored, because only the cluster or regraft may set {them}"),
             format!("remove {them} from the file"),
         )
     })

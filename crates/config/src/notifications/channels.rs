@@ -200,7 +200,10 @@ impl Service<'_, '_> {
 
     fn kafka(&mut self, written: &written::Kafka) -> Kafka {
         if written.brokers.is_empty() {
-            self.lacks("broker", "list some under `brokers`, as `HOST:PORT`");
+            self.lacks(
+                "broker",
+                "list at least one broker under `brokers`, as `HOST:PORT`",
+            );
         }
         let brokers = written.brokers.iter();
         let brokers: Vec<_> = brokers
@@ -259,7 +262,7 @@ impl Service<'_, '_> {
 
     fn email(&mut self, written: &written::Email) -> Option<Channel> {
         if written.to.is_empty() {
-            self.lacks("recipient", "list some under `to`");
+            self.lacks("recipient", "list at least one address under `to`");
         }
         let to = written
             .to
@@ -332,7 +335,7 @@ impl Service<'_, '_> {
 
     fn login(&mut self, username: Option<&Text>, password: Places<'_>) -> Option<Login> {
         if username.is_none() && is_named(password) {
-            self.lacks("`username`", "add it, or remove the password");
+            self.lacks("`username`", "add `username`, or remove the password");
         }
         Some(Login {
             username: username?.value.clone(),
@@ -344,7 +347,7 @@ impl Service<'_, '_> {
     fn secret(&mut self, field: &str, places: Places<'_>) -> Option<Secret> {
         if !is_named(places) {
             let action = format!(
-                "set `{field}File` to a file that contains it, or `{field}Env` to an environment variable"
+                "set `{field}File` to a file that contains the secret, or `{field}Env` to an environment variable"
             );
             self.lacks(&format!("`{field}File`"), &action);
         }

@@ -150,7 +150,7 @@ fn need(live: Option<&Object>, due: &Object, note: &str, progress: &Progress<'_>
             "failed; commit a fix, or run it again with {delete}"
         )),
         _ if live.is_kept() => Need::Person(format!(
-            "has to run again, and an annotation forbids deleting it; run {delete}"
+            "has to run again, but an annotation forbids regraft to delete it; delete it yourself with {delete}"
         )),
         _ => Need::Delete,
     }

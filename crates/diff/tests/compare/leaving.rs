@@ -201,7 +201,7 @@ fn an_application_that_left_git_is_orphaned_or_deleted_after_a_confirmation() {
 
     let blocked = bench.retire(DeletionPolicy::Delete);
     assert_eq!(blocked.request, None);
-    insta::assert_snapshot!(blocked.blocked[0].message, @"shop was removed from Git, and its deletionPolicy is Delete: 3 objects would be deleted (ConfigMap shop/map-00, ConfigMap shop/map-01, ConfigMap shop/map-02); confirm with `regraft confirm-delete shop`, or restore it in Git");
+    insta::assert_snapshot!(blocked.blocked[0].message, @"shop was removed from Git, and its deletionPolicy is Delete: 3 objects would be deleted (ConfigMap shop/map-00, ConfigMap shop/map-01, ConfigMap shop/map-02); confirm with `regraft confirm-delete shop`, or restore the application in Git");
     bench.confirmation = blocked.blocked[0].token.clone();
     let request = bench
         .retire(DeletionPolicy::Delete)

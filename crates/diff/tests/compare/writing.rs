@@ -244,7 +244,7 @@ fn what_a_controller_wrote_is_no_drift_and_is_named() {
         json!([{"manager": "flagger", "written": [".spec.replicas"]}]);
     let comparison = bench.compare();
     assert_eq!(comparison.request, None);
-    insta::assert_snapshot!(comparison.notices[0].message, @"Deployment.apps shop/web: regraft leaves .spec.replicas to flagger until Git changes that field");
+    insta::assert_snapshot!(comparison.notices[0].message, @"Deployment.apps shop/web: regraft leaves .spec.replicas to flagger, and does not reset that field until it changes in Git");
     bench.objects[0]["spec"]["replicas"] = json!(3);
     assert!(
         bench.compare().out_of_sync[0]

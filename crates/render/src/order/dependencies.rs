@@ -128,6 +128,6 @@ fn cycle<'a>(application: &Application, mut others: impl Iterator<Item = &'a str
             application.name,
             named.join(" -> ")
         ),
-        "remove one of these dependencies; `rollout` orders the clusters of one application",
+        "remove one of these dependencies; to deploy one application cluster by cluster, use `rollout`",
     )
 }

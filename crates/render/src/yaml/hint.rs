@@ -142,7 +142,7 @@ impl<'a> Near<'a> {
         };
         let found = self.before().find(is_dashes)?;
         let message = format!(
-            "`{}` does not separate two objects",
+            "`{}` is not a valid separator between YAML documents",
             self.lines[found].trim_end()
         );
         self.hint(found, message, "write `---`")
@@ -356,8 +356,8 @@ mod tests {
         1:1 there is no space after `cluster:` (put a space after the colon)
         1:1 there is no space after `apiVersion:` (put a space after the colon)
         2:1 this is an unresolved merge conflict (keep one side, and remove the lines with `<<<<<<<`, `=======` and `>>>>>>>`)
-        2:1 `--` does not separate two objects (write `---`)
-        2:1 `----` does not separate two objects (write `---`)
+        2:1 `--` is not a valid separator between YAML documents (write `---`)
+        2:1 `----` is not a valid separator between YAML documents (write `---`)
         2:2 this line is indented with a tab (indent it with spaces)
         2:1 the quote is not closed (close it)
         1:1 there is text after the closing quote (inside single quotes, write an apostrophe as `''`)

@@ -23,7 +23,7 @@ pub fn text_of(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
         char::decode_utf16(units.iter().map(|unit| from(*unit))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(Cow::Owned(text)),
-        _ => Err("begins as UTF-16, but is not valid UTF-16"),
+        _ => Err("begins with a UTF-16 byte-order mark, but is not valid UTF-16"),
     }
 }
 
@@ -73,7 +73,7 @@ mod tests {
         let cut = [0xff, 0xfe, b'a', 0, b'b'];
         assert_eq!(
             text_of(&cut),
-            Err("begins as UTF-16, but is not valid UTF-16")
+            Err("begins with a UTF-16 byte-order mark, but is not valid UTF-16")
         );
         let alone = [0xff, 0xfe, 0x00, 0xd8];
         assert!(text_of(&alone).is_err());

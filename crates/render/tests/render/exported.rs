@@ -33,7 +33,7 @@ spec: {selector: {}}
 status: {numberReady: 1}
 ");
     let problems: Vec<_> = rendered.problems.iter().map(ToString::to_string).collect();
-    insta::assert_snapshot!(problems.join("\n"), @"apps/shop/a.yaml:5:5: NotYours: `metadata.annotations.deprecated.daemonset.template.generation`, `metadata.annotations.kubectl.kubernetes.io/last-applied-configuration`, `metadata.creationTimestamp`, `metadata.resourceVersion`, `metadata.uid` and `status` are ignored, because only the cluster or regraft may set that (remove them from the file)");
+    insta::assert_snapshot!(problems.join("\n"), @"apps/shop/a.yaml:5:5: NotYours: `metadata.annotations.deprecated.daemonset.template.generation`, `metadata.annotations.kubectl.kubernetes.io/last-applied-configuration`, `metadata.creationTimestamp`, `metadata.resourceVersion`, `metadata.uid` and `status` are ignored, because only the cluster or regraft may set them (remove them from the file)");
     let metadata = &rendered.objects[0].object.0["metadata"];
     assert_eq!(metadata["annotations"], json!({"team": "shop"}));
     assert_eq!(rendered.objects[0].object.0.get("status"), None);

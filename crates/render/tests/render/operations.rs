@@ -106,7 +106,7 @@ fn an_operation_beyond_its_limits_is_refused_with_the_next_action() {
     :7:14: NotATime: `spec.expiresAt` is `tomorrow`, which is not a time (write it as 2026-01-31T18:00:00Z)
     :9:5: NoDuty: application `shop` may not run operations on nodes (add `duties: [nodes]` to its Policy, or delete the operation)
     :9:19: MissingField: `spec.task.drain.node.uid` is missing (add `spec.task.drain.node.uid`)
-    :9:26: InvalidName: `name` is `a/../b` (copy it from `kubectl get -o yaml`)
+    :9:26: InvalidName: `name` is `a/../b`, which is not a valid name (copy it from `kubectl get -o yaml`)
     :9:5: UnknownField: `spec.task.drian` is not a known field; did you mean `drain`? (known fields: cordon, drain, evict, replacePod, breakCircuit, isolate, run, replaceNode)
     :9:5: NotOneTask: `spec.task` must have exactly one task (write one of: cordon, drain, evict, replacePod, breakCircuit, isolate, run, replaceNode)
     :9:5: NoSurge: StatefulSet.apps shop/db cannot start a new pod before the old one stops (set `workload` to a Deployment)

@@ -264,7 +264,7 @@ impl Parent {
         let why = self
             .why_not_built
             .as_ref()
-            .map(|why| format!("its parent cannot be built: {why}"));
+            .map(|why| format!("its parent application cannot be built: {why}"));
         defined.doubt = why.or_else(|| {
             is_unclear
                 .then(|| "regraft cannot tell which object in the parent application's manifests defines this application".to_owned())

@@ -27,7 +27,7 @@ impl Reading<'_> {
             severity: Severity::Warning,
             reason: NOT_BUILT.to_owned(),
             message: why,
-            action: "no action is needed; regraft compares live values with commits instead"
+            action: "no action is needed; without a build, regraft compares the values that run in the cluster with the commits"
                 .to_owned(),
         };
         let retried = self.lacks_source.get().then(|| Problem {
