@@ -349,7 +349,7 @@ fn health_wait(object: &Object, began: &Value, timeout: Seconds) -> Obstacle {
     Obstacle {
         kind: ObstacleKind::Delay,
         message: format!(
-            "{} waits up to {timeout} for healthy pods before it applies a newer commit; Flux's feature gate CancelHealthCheckOnNewRevision ends such waits, and needs {needs} or later",
+            "{} waits up to {timeout} for healthy pods before it applies a newer commit; to end such waits, enable Flux's feature gate CancelHealthCheckOnNewRevision ({needs} or later)",
             named(&object.key())
         ),
         until: began.map(|began| began.plus(timeout)),

@@ -64,7 +64,7 @@ impl Hub {
                 )
             }
             Some(source) => format!(
-                "a pipeline has to publish the artifact of {}",
+                "Flux deploys the commit only after a pipeline publishes the artifact of {}",
                 named(&source.key())
             ),
             None => "Argo CD will deploy the commit at its next poll, by default within 3 minutes"
@@ -81,7 +81,7 @@ impl Hub {
             .and_then(|stage| stage.0["status"]["freightHistory"][1]["items"].as_object());
         let freight = earlier.and_then(|items| items.values().next()?["name"].as_str());
         let message = format!(
-            "Kargo promotes to it, so regraft commits no repair; to roll it back, promote the previous Freight: \
+            "Kargo promotes releases to this application, so regraft commits no repair; to roll it back, promote the previous Freight: \
              `kargo promote --project {} --stage {} --freight {}`",
             stage.namespace,
             stage.name,

@@ -334,7 +334,7 @@ impl<'a> Checkout<'a> {
             .any(|it| !self.means_tracked(it));
         has_others.then(|| {
             format!(
-                "note: let regraft track `{}`; other revisions of this repository became sources",
+                "note: configure regraft to track `{}`; Applications that follow another revision of this repository have their own `source`",
                 self.tracked
             )
         })

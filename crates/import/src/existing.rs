@@ -68,7 +68,7 @@ impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} differs from the Application `{}` that {} already has, in {}",
+            "{} differs from the imported Application `{}` ({}) in {}",
             self.origin,
             self.application,
             self.file,
@@ -246,7 +246,7 @@ impl Existing {
             for found in objects.filter(|it| missing.contains(&it.id())) {
                 let id = found.id();
                 let message = format!(
-                    "a patch of the Application `{}` drops {id}, which has no Application",
+                    "a patch in the Application `{}` drops {id}, and no imported Application replaces that object",
                     old.name
                 );
                 let action = format!("run `{command}` again");

@@ -208,7 +208,7 @@ impl Import {
             let name = names::label(&folder);
             if !clusters.iter().any(|cluster| cluster.starts_with(&name)) {
                 draft.notes.insert(format!(
-                    "the import did not treat `clusters/{folder}` as a separate cluster; check `clusters`"
+                    "the import did not treat `clusters/{folder}` as a separate cluster; check the Application's `clusters` field"
                 ));
             }
         }

@@ -252,8 +252,9 @@ pub(super) fn select(copy: &Checkout<'_>, roots: &[Root], import: &mut Import) -
         }
         match &root.build_error {
             Some(why) if root.is_uncertain => {
-                let why =
-                    format!("{file} may patch it, and the import cannot build that file: {why}");
+                let why = format!(
+                    "{file} may patch this object, and the import cannot build that file: {why}"
+                );
                 let deployers = root.objects.iter().filter(|it| copy.tool.deploys(it));
                 deployers.for_each(|found| import.leave(found, &why));
             }

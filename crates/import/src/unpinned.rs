@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The note for each such Application.
-const NOTE: &str = "`regraft lock` pins the remote bases, files and charts of the kustomization; the import did not read them, so check `regraft render` for Flux or Argo CD objects";
+const NOTE: &str = "the import did not read the kustomization's remote bases, files and charts; pin them with `regraft lock`, then check the output of `regraft render` for Flux or Argo CD objects";
 
 impl Checkout<'_> {
     /// As [`Self::objects`], for a spec that becomes an Application. A folder that needs a pin gives no objects, like a

@@ -255,7 +255,7 @@ fn unfinished_hook(operation: &Value, applied: &Value, used: &[Value]) -> Option
 
 fn running_sync(operation: &Value, hook: Option<&str>) -> Obstacle {
     let state = match hook {
-        Some(hook) => format!("is in the hook {hook} (perhaps a migration)"),
+        Some(hook) => format!("is still in the hook {hook} (perhaps a migration)"),
         None if operation["retryCount"].as_u64() > Some(0) => {
             "is being retried with its old revision".to_owned()
         }
@@ -275,7 +275,9 @@ fn stalled(object: &Object, operation: &Value) -> Option<Obstacle> {
             "the last sync ended without a result; start one with `argocd app sync`".to_owned()
         }
         "" => return None,
-        branch => format!("somebody has to merge the hydrated branch {branch}"),
+        branch => format!(
+            "Argo CD deploys the commit only after somebody merges the hydrated branch {branch}"
+        ),
     };
     Some(obstacle(ObstacleKind::Delay, message))
 }

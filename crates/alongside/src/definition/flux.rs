@@ -122,7 +122,7 @@ impl Definition<'_> {
                 self.link
                     .paths
                     .first()
-                    .ok_or("it comes from an artifact")?
+                    .ok_or("its source is an artifact, not a Git repository")?
                     .clone(),
                 true,
             );

@@ -135,7 +135,9 @@ fn policy(found: &Found, spec: &mut Value, notes: &mut Notes) -> Result<(), Stri
         .find(|it| matches!(**it, "Prune=confirm" | "Prune=false"))
     {
         Some(option) => {
-            notes.insert(format!("`prune` is off, because Argo CD has `{option}`"));
+            notes.insert(format!(
+                "`prune` is off, because the Argo CD Application has the sync option `{option}`"
+            ));
         }
         None => set(spec, "prune", &automated["prune"]),
     }

@@ -33,7 +33,7 @@ pub(super) fn add(rules: &Value, spec: &mut Value, notes: &mut Notes) -> Result<
             set(&mut ours, field, &rule[field]);
         }
         if is_set(&rule["namespace"]) && rule["namespace"] != spec["namespace"] {
-            notes.insert("regraft's `ignoreDifferences` applies to all namespaces".to_owned());
+            notes.insert("regraft's `ignoreDifferences` applies to all namespaces, so the import dropped the rule's `namespace`".to_owned());
         }
         push(spec, "ignoreDifferences", ours);
     }

@@ -8,8 +8,7 @@ use regraft_model::source::links::is_within;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-pub(super) const SAVE_THEM: &str =
-    "save the output of `helm template` for them here as `root.yaml`, and import again";
+pub(super) const SAVE_THEM: &str = "render them with `helm template`, save the output as `root.yaml` in this working copy, and import again";
 
 /// Names the files whose values define objects that the import has seen nowhere else.
 pub(super) fn leave_unrendered(copy: &Checkout<'_>, walks: &[Walk], import: &mut Import) {

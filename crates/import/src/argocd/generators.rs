@@ -30,11 +30,11 @@ pub(super) fn applications(
     let spec = of.spec();
     only(spec, "spec", KNOWN)?;
     notes.insert(format!(
-        "ApplicationSet {} became a fixed list of Applications; add one yourself for each later folder or cluster",
+        "ApplicationSet {} became a fixed list of Applications; when you add a folder or a cluster, write its Application yourself",
         of.name()
     ));
     if spec["strategy"]["type"] == "RollingSync" {
-        notes.insert("write the steps of `RollingSync` as `rollout` or `dependsOn`".to_owned());
+        notes.insert("the import did not convert the steps of `RollingSync`; write them as `rollout` or `dependsOn`".to_owned());
     }
     let updates = text(&spec["syncPolicy"]["applicationsSync"]);
     if is_set(&spec["ignoreApplicationDifferences"])

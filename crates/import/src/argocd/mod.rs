@@ -66,7 +66,8 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
     add_drafts(&followed, import);
 
     let reached: BTreeSet<String> = followed.iter().map(|it| it.found.file.clone()).collect();
-    let why = "the Application that deploys its folder excludes it, or cannot be built";
+    let why =
+        "the Application that deploys its folder either excludes this file or cannot be built";
     let is_followed = |found: &Found| followed.iter().any(|it| it.found == *found);
     let reach = Reach {
         folders: candidates
@@ -173,7 +174,10 @@ fn add_parent(found: &Found, others: &[Found], import: &mut Import) {
         let names = others
             .iter()
             .map(|it| format!("{} `{}`", it.kind(), it.name()));
-        why += &format!(", and writes no Application for its {}", listed(names));
+        why += &format!(
+            "; the import writes no Application for its {}",
+            listed(names)
+        );
     }
     let is_for_argo_cd = |other: &Found| {
         other.kind() == "AppProject"

@@ -259,7 +259,7 @@ fn parameter(given: &Value, values: &mut Value) -> Result<(), String> {
     let is_text = given["value"].is_string() || given["value"].is_null();
     if !is_text || name.contains('[') || value.starts_with('{') || value.contains(['\\', '$']) {
         return Err(format!(
-            "its parameter `{name}` is more than one plain value; move it to `valuesObject`"
+            "its parameter `{name}` is not a single plain value; move it to `valuesObject`"
         ));
     }
     let number = value
@@ -343,7 +343,7 @@ fn directory(
     }
     if include.is_some() || exclude.is_some() {
         notes.insert(
-            "`exclude` lists the files that the patterns of `directory` leave out today".to_owned(),
+            "the import turned the patterns of `directory` into a fixed `exclude` list, which does not cover files that you add later".to_owned(),
         );
     }
     Ok(())

@@ -178,7 +178,7 @@ impl Findings {
         if let Some(problem) = errors(&rendered.problems).next() {
             return Err(match problem.reason.as_str() {
                 "NotLocked" => {
-                    "its source is not pinned yet; `regraft lock` pins the written Application, with --config for credentials".to_owned()
+                    "its source is not pinned yet; after the import, run `regraft lock` (with --config if the source needs credentials)".to_owned()
                 }
                 _ => problem.to_string(),
             });

@@ -213,7 +213,7 @@ impl<'a> Cluster<'a> {
             let mut all = objects.iter().chain(unbuilt.iter().copied());
             if let Some(object) = all.find(|object| ignored.has(&object.file)) {
                 return Err(format!(
-                    "Flux does not fetch {}, and regraft would apply it",
+                    "Flux ignores the file {}, but regraft would apply it",
                     object.file
                 ));
             }

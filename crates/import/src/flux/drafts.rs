@@ -203,7 +203,7 @@ fn remainder(
     match cluster.copy.objects(&spec)?.len() == kept.len() {
         true => Ok(Some(spec)),
         false => Err(
-            "the import cannot write a patch that separates the objects to import from the others in its folder; move one group to another folder"
+            "its folder mixes objects to import with other objects, and the import cannot write a patch that separates them; move one group to another folder"
                 .to_owned(),
         ),
     }

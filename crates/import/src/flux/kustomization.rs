@@ -41,7 +41,9 @@ pub(super) fn spec(
     }
     shared_fields(found, &mut spec, notes);
     if is_set(&theirs["decryption"]) {
-        notes.insert("members need Flux's SOPS key under `decryption` in regraft.yaml".to_owned());
+        notes.insert(
+            "add Flux's SOPS key under `decryption` in the regraft.yaml of every member".to_owned(),
+        );
     }
     if is_set(&spec["source"]) || is_set(&spec["submodules"]) {
         notes.insert(
@@ -59,7 +61,7 @@ pub(super) fn spec(
         }
         let exclusions = cluster.ignored(found).exclusions(copy, path);
         if !exclusions.is_empty() {
-            notes.insert("`exclude` lists the files that Flux ignores today".to_owned());
+            notes.insert("`exclude` lists the files that Flux ignores today; it does not cover files that you add later".to_owned());
             spec["exclude"] = json!(exclusions);
         }
     }

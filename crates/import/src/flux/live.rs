@@ -89,7 +89,7 @@ fn convert(cluster: &Cluster<'_>, live: &LiveObjects, at: usize) -> Result<Conve
     let (mut spec, mut notes, objects) = cluster.convert(&found)?;
     notes.extend(own_notes);
     if objects.is_empty() && cluster.children(at).next().is_some() {
-        return Err("it applies Flux's objects from files that this working copy lacks; import in a working copy of its source".to_owned());
+        return Err("it applies Flux's objects from files that this working copy lacks; run the import in a clone of the repository that has those files".to_owned());
     }
     if is_set(&spec["source"]["chart"]) {
         let artifact = cluster

@@ -63,7 +63,7 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
             .files
             .extend(cluster.objects.into_iter().map(|it| it.found.file));
     }
-    let why = "no Kustomization that the import could build applies it";
+    let why = "the import found no Kustomization that applies it, among those that it could build";
     roots::leave_unreached(copy, resources(copy), &reach, why, import);
 }
 

@@ -172,7 +172,7 @@ impl Cluster<'_> {
             self.check_origin(found, notes)?;
             let mut ours = self.locate(found, parent).ok_or_else(|| {
                 format!(
-                    "a Kustomization may change its {} `{}` with variables or patches",
+                    "it reads the {} `{}`, which a Kustomization may change with variables or patches",
                     found.kind(),
                     found.name()
                 )
@@ -209,7 +209,7 @@ impl Cluster<'_> {
             unbuilt.any(|(_, applied)| is_within(&found.file, &path_of(&applied.found)));
         if !(is_in_root || is_in_cluster_folder || is_applied_later || self.is_encrypted(found)) {
             return Err(format!(
-                "no Kustomization applies its {} `{}`, so the cluster may have other values than {}",
+                "no Kustomization applies its {} `{}`, so the values in the cluster may differ from those in {}",
                 found.kind(),
                 found.name(),
                 found.file

@@ -23,7 +23,7 @@ const REPOSITORY_FIELDS: &str = "url type ref layerSelector verify suspend provi
 /// Helm's limit.
 const MAX_RELEASE_CHARS: usize = 53;
 const OTHER_VERSION: &str = "Flux appends a digest to the chart's version, and regraft does not: \
-    pods restart once if the chart puts its version into them";
+    pods restart once if the chart puts its version into the pod template";
 
 pub(super) fn spec(
     cluster: &Cluster<'_>,

@@ -151,7 +151,7 @@ fn an_overlay_that_cannot_be_built_counts_only_if_it_patches_no_application() {
     );
     says(
         &imported(Tool::Argocd, &overlay("Application")),
-        "web was not imported: argo/kustomization.yaml may patch it",
+        "web was not imported: argo/kustomization.yaml may patch this object",
     );
 }
 
@@ -245,7 +245,7 @@ fn validate_warns_of_a_changed_source_and_not_of_the_steps_of_a_migration() {
     repository.edit("children/web.yaml", "namespace: shop", "namespace: other");
     says(
         &repository.warnings(),
-        "Application web differs from the Application `renamed` that .regraft/argocd.yaml already has, in `namespace`",
+        "Application web differs from the imported Application `renamed` (.regraft/argocd.yaml) in `namespace`",
     );
 }
 
@@ -261,7 +261,10 @@ fn a_folder_with_a_remote_is_imported_unless_it_lists_applications() {
     ] {
         let found = imported(Tool::Argocd, &folder(remote));
         assert_eq!(names(&found), ["shop in default"], "{found}");
-        says(&found, "note: `regraft lock` pins the remote bases");
+        says(
+            &found,
+            "note: the import did not read the kustomization's remote bases",
+        );
         says(&found, "nothing was skipped");
     }
     let parent = folder("resources: [web.yaml, 'https://git.example/install.yaml']\n")

@@ -98,7 +98,7 @@ fn a_base_is_not_imported_when_its_overlays_cannot_be_followed() {
         + &file("apps/web/release.yaml", RELEASE);
     says(
         &imported(Tool::Flux, &nested),
-        "HelmRelease web was not imported: no Kustomization that the import could build",
+        "HelmRelease web was not imported: the import found no Kustomization that applies it",
     );
     let alone = file("web.yaml", &RELEASE.replace("one", "${TAG}"));
     says(
@@ -246,7 +246,9 @@ fn validate_names_a_new_kustomization_and_a_second_import_adds_it() {
     for name in ["mail", "far"] {
         says(
             &repository.warnings(),
-            &format!("`apps` drops Kustomization flux-system/{name}, which has no Application"),
+            &format!(
+                "`apps` drops Kustomization flux-system/{name}, and no imported Application replaces that object"
+            ),
         );
     }
     repository.edit("apps/mail.yaml", &new, &kustomization("mail", "mail"));
@@ -278,7 +280,10 @@ fn a_folder_with_a_remote_is_imported_unless_its_own_files_need_flux() {
     };
     let found = with(&config_map("own"));
     assert_eq!(names(&found), ["apps in east"], "{found}");
-    says(&found, "note: `regraft lock` pins the remote bases");
+    says(
+        &found,
+        "note: the import did not read the kustomization's remote bases",
+    );
     says(&found, "nothing was skipped");
     says(
         &with(RELEASE),

@@ -290,6 +290,6 @@ fn a_release_never_gets_an_encrypted_secret_without_its_patches() {
         + "=== apps/live/kustomization.yaml\nkind: Component\npatches: [{path: login.yaml}]\n";
     says(
         &imported(Tool::Flux, &component),
-        "mail was not imported: a Kustomization may change its Secret",
+        "mail was not imported: it reads the Secret `login`, which a Kustomization may change",
     );
 }

@@ -394,7 +394,7 @@ fn an_artifact_is_reverted_in_its_source(team: &Team<'_>) {
     run_pipeline();
     team.wait_until_applied(CRASHING);
     if !team.is_by_hand() {
-        team.expect_wait_for("a pipeline has to publish");
+        team.expect_wait_for("only after a pipeline publishes");
         run_pipeline();
         team.expect_revert(&release);
     }
