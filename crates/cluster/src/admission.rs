@@ -75,7 +75,7 @@ async fn apply(
     let mut others = objects.filter(|other| other.key() != key);
     if let Some(needed) = others.find(|other| waits_for(&failure, &staged.object, other)) {
         let message = format!(
-            "{key}: no dry run is possible before {} is applied",
+            "{key}: no dry run is possible until {} is applied",
             needed.key()
         );
         return Err(Some((Ground::Unasked, message)));

@@ -53,7 +53,7 @@ pub(crate) fn immutable(key: &ObjectKey, causes: &[StatusCause]) -> String {
 pub(crate) fn impersonated(message: &str, user: &str, status: &Status) -> String {
     match status.message.contains("cannot impersonate") {
         true => format!("{message}; grant regraft's own user `impersonate` on {user}"),
-        false => format!("{message}; the application acts as {user}: check its roles"),
+        false => format!("{message}; the application acts as {user}: check that account's roles"),
     }
 }
 

@@ -130,7 +130,7 @@ fn command(exec: &ExecConfig) -> Result<Command, Error> {
     if exec.interactive_mode == Some(ExecInteractiveMode::Always) {
         return Err(failed(
             name(exec),
-            "it needs an interactive terminal, which a member does not have",
+            "it needs an interactive terminal, but regraft runs it without one",
         ));
     }
     let program = exec.command.as_ref();

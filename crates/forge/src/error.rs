@@ -155,10 +155,10 @@ impl Error {
                     "let the token read contents, and write pull requests and commit statuses"
                 }
                 (403, Kind::GitLab) => {
-                    "give the token the scope `api`, and a role that may merge into the tracked branch"
+                    "give the token the scope `api`, and give its user a role that may merge into the tracked branch"
                 }
                 (403, _) => {
-                    "give the token the scopes `write:repository`, `write:issue` and `read:user`, and its user write access"
+                    "give the token the scopes `write:repository`, `write:issue` and `read:user`, and give its user write access to the repository"
                 }
                 (404, _) => {
                     "check `forge.kind` and `forge.project`, that `forge.url` is the address of the API, and that the token's user can see the project"

@@ -66,7 +66,7 @@ pub fn versions_status(marks: &[BadVersion], unchecked: usize) -> Status {
         ),
         None => (
             State::Success,
-            "None of its versions has failed in the fleet".to_owned(),
+            "No version in this pull request has failed in the fleet".to_owned(),
         ),
     };
     Status::new(VERSIONS.to_owned(), state, &description)

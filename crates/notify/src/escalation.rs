@@ -66,7 +66,7 @@ pub(crate) fn of_dropped(view: &View, about: &About) -> Option<Subject> {
     }
     let words = Words {
         headline: format!("{name} needs attention"),
-        why: "regraft no longer keeps the incident, but the application is still unhealthy."
+        why: "The incident is no longer in regraft's records, but the application is still unhealthy."
             .to_owned(),
         next: format!("someone must run `regraft describe application {name}`, and commit a fix."),
         ..Words::default()

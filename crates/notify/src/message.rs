@@ -164,8 +164,8 @@ impl Words {
             headline: format!("Resolved: {}", about.title),
             why: match about.kind {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
-                Kind::Incident => "regraft no longer keeps this incident.",
-                _ => "regraft no longer sees it.",
+                Kind::Incident => "This incident is no longer in regraft's records.",
+                _ => "regraft no longer sees this problem.",
             }
             .to_owned(),
             next: "nothing.".to_owned(),

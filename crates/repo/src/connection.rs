@@ -445,7 +445,10 @@ impl Connection {
             true => Failure::Unreachable(text),
             false => Failure::HostKeyUnknown {
                 host: host.clone(),
-                offered: format!("no key of the known type {}", types.join(", ")),
+                offered: format!(
+                    "no key of a type that known_hosts lists for it ({})",
+                    types.join(", ")
+                ),
                 known: String::new(),
             },
         }

@@ -202,7 +202,7 @@ impl Error {
                 "Correct the Application's path, or add the folder."
             }
             Self::TooLarge { .. } => {
-                "If the limit is on files or their size, move large files out of the application's folder."
+                "If there are too many files or they are too large, move some files out of the application's folder."
             }
             Self::Folder { .. } => "Check the free space and the permissions of the data folder.",
             Self::Corrupt { .. } => {
@@ -283,13 +283,13 @@ impl Failure {
                 "Use a repository created with `git init --object-format=sha1` (with Git 2.45 or later, also `--ref-format=files`)."
             }
             Self::Authentication(text) if text == BEARER_REFUSED => {
-                "For a token of GitHub, GitLab or Bitbucket, use `passwordFile` instead of `tokenFile` (in the chart, `type: password`)."
+                "For a GitHub, GitLab or Bitbucket token, use `passwordFile` instead of `tokenFile` (in the chart, `type: password`)."
             }
             Self::Authentication(_) => {
-                "Check the repository's credentials and that they may read and push."
+                "Check that the repository's credentials are valid, and have permission to read and push."
             }
             Self::HostKeyUnknown { .. } => {
-                "Compare the key with the server's, then add it to known_hosts (ssh-keyscan -t TYPE -p PORT HOST)."
+                "Verify that the presented key is the server's real key, then add it to known_hosts (ssh-keyscan -t TYPE -p PORT HOST)."
             }
             Self::HostKeyMismatch { .. } => {
                 "Find out why the host key changed before you replace it in known_hosts."
@@ -297,9 +297,11 @@ impl Failure {
             Self::Certificate(_) => {
                 "Check the server's certificate, or set `credentials.caFile` to its CA."
             }
-            Self::NotFound(_) => "Check the URL, and that the credentials may see the repository.",
+            Self::NotFound(_) => {
+                "Check the URL, and that the credentials have access to the repository."
+            }
             Self::Unreachable(text) if text.contains(OTHER_OWNER) => {
-                "Run the member as that user, or make the member's user the owner of the repository (`chown -R`)."
+                "Run the member as the user that owns the repository, or make the member's user the owner of the repository (`chown -R`)."
             }
             Self::Unreachable(text) if text.contains(PROXY_UNUSED) => {
                 "Use the repository's `https://` URL. If the server needs no proxy, check that it is up, and add it to `NO_PROXY`."
@@ -314,7 +316,7 @@ impl Failure {
                 "Check that the server is up and can be reached from the member."
             }
             Self::Rejected(_) => {
-                "Allow the member's user to push to the branch, or set the mode to propose."
+                "Allow regraft's Git user to push to the branch, or use `propose` mode."
             }
             Self::Busy(_) => {
                 "Check that the server responds; restart the member if the problem persists."

@@ -115,7 +115,7 @@ fn judge(text: &str, host: &str, port: u16, offered: Offered<'_>) -> Result<(), 
         .any(|entry| entry.marker == Marker::Authority);
     let known = match plain.next() {
         Some(entry) => format!(
-            " (known_hosts has its {} key; add this type too)",
+            " (known_hosts lists this host with a key of another type, {}; add the presented key too)",
             entry.key_type
         ),
         None if by_authority => {

@@ -132,7 +132,7 @@ impl View<'_> {
         Ok(match self.verify_commit(verifier, signed) {
             Ok(()) => Sealed::Acceptable(signed),
             Err(error) => Sealed::Unacceptable(format!(
-                "regraft's own {error}; add its public key to `verify.keyFiles`"
+                "regraft's own {error}; add regraft's public key to `verify.keyFiles`"
             )),
         })
     }

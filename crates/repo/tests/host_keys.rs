@@ -68,7 +68,7 @@ fn has_no_known_type(dir: &TestDir, git: &GitServer) {
     let error = fetch(&server, &place).unwrap_err();
     let told = error.chain();
     assert!(
-        told.contains("no key of the known type ecdsa-sha2-nistp256"),
+        told.contains("no key of a type that known_hosts lists for it (ecdsa-sha2-nistp256)"),
         "{told}"
     );
 }

@@ -45,7 +45,7 @@ impl Error {
             Self::Fetching => "wait",
             Self::NotAllowed => "add that URL to `sources` in regraft.yaml",
             Self::Unreachable(_) => {
-                "check that this machine reaches the server, also through its proxy, and trusts its certificate"
+                "check that this machine can reach the server (through the proxy, if one is set), and trusts the server's certificate"
             }
             Self::RateLimited(_) => {
                 "wait for the rate limit to end, or add credentials under `sources` in regraft.yaml"

@@ -218,7 +218,7 @@ fn entry(folder: &str, name: &str, location: Location) -> Result<Named, Problem>
     let address = name.strip_prefix("git::").unwrap_or(name);
     refuse_secret(address, &location)?;
     let Some((upstream, path)) = parse(address) else {
-        let message = "the URL is neither a folder of a Git repository nor a file without a query";
+        let message = "the URL must point to a folder in a Git repository, or to a file; a file's URL cannot have a query string";
         let action =
             "write it as `https://HOST/REPOSITORY//FOLDER?ref=TAG` or `https://HOST/FILE.yaml`";
         return Err(problem(location, "BadUrl", message, action));

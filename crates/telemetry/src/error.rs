@@ -103,7 +103,7 @@ pub enum Error {
     Late,
     /// What comes gives no rates.
     #[error(
-        "metrics arrive too rarely to compute rates; send at least every {interval}, or raise `metrics.interval` in its Cluster"
+        "metrics arrive too rarely to compute rates; send at least every {interval}, or raise `metrics.interval` in the Cluster object"
     )]
     Sparse {
         /// The longest time between two samples.
@@ -214,7 +214,7 @@ pub(crate) fn told(text: &str) -> String {
 fn after(status: u16) -> &'static str {
     match status {
         300..=399 => "it redirects, perhaps to a login page: use the direct address",
-        401 => "check the credentials for it",
+        401 => "check the credentials that regraft uses for it",
         403 => "grant regraft's user this permission, or check its credentials",
         404 => "check its address and path",
         429 => {
@@ -241,7 +241,7 @@ mod tests {
         );
         insta::assert_snapshot!(told(302, ""), @"Prometheus of east returns no metrics: its response has no error message (HTTP 302); it redirects, perhaps to a login page: use the direct address");
         insta::assert_snapshot!(told(403, "services is forbidden: token=hunter2hunter2"), @"Prometheus of east returns no metrics: services is forbidden: token=[redacted] (HTTP 403); grant regraft's user this permission, or check its credentials");
-        insta::assert_snapshot!(told(401, "<html><body>Sign in</body></html>"), @"Prometheus of east returns no metrics: it answers with a web page (HTTP 401); check the credentials for it");
+        insta::assert_snapshot!(told(401, "<html><body>Sign in</body></html>"), @"Prometheus of east returns no metrics: it answers with a web page (HTTP 401); check the credentials that regraft uses for it");
         insta::assert_snapshot!(
             told(422, r#"{"status":"error","errorType":"execution","error":"query processing would load too many samples into memory in query execution"}"#),
             @"Prometheus of east has too many series for one query; raise its query limits"

@@ -62,7 +62,7 @@ impl Web {
             forbidden(
                 "CrossSite",
                 "this request came from a page on another site".to_owned(),
-                "open the dashboard itself; behind a proxy, set `dashboard.url` to its address",
+                "open the dashboard directly; if it is behind a proxy, set `dashboard.url` to the proxy's address",
             )
         })
     }

@@ -15,7 +15,9 @@ impl Secret {
     pub(crate) fn random() -> Result<Self, Refusal> {
         let mut bytes = [0; SECRET_BYTES];
         let filled = rand::fill(&mut bytes);
-        filled.map_err(|_| Refusal::unavailable("the operating system gives no random bytes"))?;
+        filled.map_err(|_| {
+            Refusal::unavailable("the member cannot get random bytes from the operating system")
+        })?;
         Ok(Self(bytes))
     }
 

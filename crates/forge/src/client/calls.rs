@@ -238,6 +238,8 @@ pub(super) fn page<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Erro
     let url = Url::parse(&String::deserialize(from)?).map_err(D::Error::custom)?;
     match matches!(url.scheme(), "http" | "https") && url.as_str().len() <= URL_BYTES_MAX {
         true => Ok(url.into()),
-        false => Err(D::Error::custom("no address of a page")),
+        false => Err(D::Error::custom(
+            "the link to a web page is too long, or is not an HTTP URL",
+        )),
     }
 }

@@ -134,7 +134,7 @@ pub fn summary(verdicts: &[Verdict], problem: Option<&str>) -> Status {
 
 fn judge<'a>(status: Option<&'a TargetStatus>, inputs: Option<&TreeId>) -> (State, &'a str) {
     let Some(status) = status else {
-        return (State::Pending, "no member has reported it yet");
+        return (State::Pending, "no member has reported its status yet");
     };
     let has_inputs = status
         .applied

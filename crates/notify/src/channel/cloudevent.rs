@@ -43,7 +43,7 @@ impl Webhook {
             .post()?
             .header("x-signature", &signature)
             .body(CONTENT_TYPE, body);
-        let check = "the URL, and that both sides have the same secret";
+        let check = "the URL, and that regraft and the receiver have the same secret";
         http::call(&request, self.ca.as_deref(), check).map(drop)
     }
 }

@@ -85,7 +85,7 @@ impl Consumer {
                 let fetched = partition
                     .fetch_records(*offset, 1..FETCH_BYTES_MAX, 0)
                     .await;
-                let next = "let this user read the topic, and compress it with gzip or snappy, or not at all";
+                let next = "check that the Kafka user may read the topic, and that the topic is uncompressed or uses gzip or snappy";
                 fetched.map_err(|error| Error::failed(cause(&error), next))
             };
             let (records, end) = bounded(fetch).await?;

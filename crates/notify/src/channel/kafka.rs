@@ -100,7 +100,8 @@ impl Kafka {
             headers: [("content-type".to_owned(), cloudevent::CONTENT_TYPE.into())].into(),
             timestamp: DateTime::from_timestamp_millis(message.at.0).unwrap_or_default(),
         };
-        let next = "check the brokers, the topic's limits, and that this user may write to it";
+        let next =
+            "check the brokers, the topic's limits, and that the Kafka user may write to the topic";
         match timeout(
             TIMEOUT,
             client.produce(vec![record], Compression::NoCompression),
@@ -164,7 +165,7 @@ impl Kafka {
                 let cause = format!("Kafka shows no topic `{}`", self.topic);
                 Error::refused(
                     cause,
-                    "create the topic, and let this user describe and use it",
+                    "create the topic, and give the Kafka user permission to describe and use it",
                 )
             })?;
         Ok((client, topic.partitions.len()))

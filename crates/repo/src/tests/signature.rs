@@ -368,7 +368,7 @@ fn a_repair_that_regraft_cannot_vouch_for_is_only_proposed_and_not_signed() {
     let (key, other) = (team.ssh_key("a", "ed25519"), team.ssh_key("b", "ed25519"));
     for (between, own, why) in [
         (Some(&key), None, "has no signing key"),
-        (Some(&key), Some(&other), "add its public key"),
+        (Some(&key), Some(&other), "add regraft's public key"),
         (None, Some(&key), "history has unverified commits"),
     ] {
         let good = team.commit(Some(&key), "good");

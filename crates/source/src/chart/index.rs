@@ -123,7 +123,7 @@ fn digest_without_query(access: &[Access], url: &Url) -> Result<String, Error> {
     match download(access, &shown(url), Some(&digest)) {
         Ok(_) => Ok(digest),
         Err(error) => Err(Error::Refused(format!(
-            "the download fails without the URL's query, which regraft does not pin because it may be a credential: {error}"
+            "the download fails without the URL's query string; regraft leaves that string out of the lock file, because it may be a credential: {error}"
         ))),
     }
 }

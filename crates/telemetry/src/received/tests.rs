@@ -284,7 +284,7 @@ fn who_sends_too_seldom_for_rates_is_told() {
     for time in 0..5 {
         shop.write(0, 120 * time, &[(OK, (600 * time) as f64)]);
     }
-    insta::assert_snapshot!(shop.problem(480), @"metrics arrive too rarely to compute rates; send at least every 1m, or raise `metrics.interval` in its Cluster");
+    insta::assert_snapshot!(shop.problem(480), @"metrics arrive too rarely to compute rates; send at least every 1m, or raise `metrics.interval` in the Cluster object");
 }
 
 #[test]

@@ -55,11 +55,11 @@ impl Failure {
             ),
             Self::ProviderFailed => (
                 "the identity provider cannot be reached, or rejects regraft's requests",
-                "try again; if it keeps failing, compare `dashboard.oidc` with the member's log",
+                "try again; if it keeps failing, look up the reason in the member's log, and check `dashboard.oidc`",
             ),
             Self::BadIdToken => (
                 "regraft cannot accept the identity provider's answer",
-                "compare `dashboard.oidc` with the member's log",
+                "look up the reason in the member's log, and check `dashboard.oidc`",
             ),
             Self::EmailUnverified => (
                 "the identity provider has not verified your e-mail address",

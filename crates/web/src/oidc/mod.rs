@@ -74,7 +74,11 @@ impl Web {
         let pending = pending.as_deref().and_then(parse_pending);
         let (secret, next) = pending
             .filter(|(secret, _)| is_same(state, &secret.derive("state")))
-            .ok_or_else(|| Failure::SignInExpired.because("no cookie fits the `state`"))?;
+            .ok_or_else(|| {
+                Failure::SignInExpired.because(
+                    "the browser sent no sign-in cookie that matches the `state` parameter",
+                )
+            })?;
         let code = call.parameter("code").ok_or_else(|| {
             let error = call.parameter("error").unwrap_or("no code");
             Failure::Denied.answered("authorization", error, call.parameter("error_description"))

@@ -173,7 +173,9 @@ impl Provider {
         let discovery: Arc<Discovery> = Arc::new(self.get("discovery", &url, None)?);
         if discovery.issuer.trim_end_matches('/') != issuer {
             let named = &discovery.issuer;
-            let why = format!("the provider calls itself `{named}`, not `{issuer}`");
+            let why = format!(
+                "the provider reports the issuer `{named}`, but `dashboard.oidc.issuer` is `{issuer}`"
+            );
             return Err(Failure::ProviderFailed.because(why));
         }
         *known() = Some((now, Arc::clone(&discovery)));
