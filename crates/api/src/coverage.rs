@@ -5,6 +5,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{ImpactKind, VerifiedBy};
 use regraft_model::playbook::{Issue, Remedy};
 use regraft_model::{Application, Mode};
+use regraft_remedy::account::listed;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -81,7 +82,7 @@ impl Coverage {
                 !status.is_seen(),
                 Page,
                 Page,
-                "give regraft access to the application; `regraft describe application` shows what is missing",
+                "run `regraft describe application` to find out why regraft cannot see it",
             ),
             limit(!deployer.unread.is_empty(), Page, Page, &deployer.unread),
             suspension.map(|step| (Page, Page, step.to_owned())),
@@ -125,7 +126,7 @@ impl Coverage {
                     Page
                 },
                 Push,
-                "wait until a revision has been healthy for `verifyFor`",
+                "wait: regraft can roll back only once a release has stayed healthy for `verifyFor`",
             ),
             limit(
                 pods && !requests,
@@ -217,21 +218,27 @@ fn chosen_limits(application: &Application, status: &TargetStatus) -> Vec<Limit>
 
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verb = |reach| match reach {
-            RepairLevel::Observe => "only records",
-            RepairLevel::Page => "pages for",
-            RepairLevel::Propose => "proposes",
-            RepairLevel::Push => "pushes",
+        let response = |level| match level {
+            RepairLevel::Observe => "only reports it",
+            RepairLevel::Page => "pages you",
+            RepairLevel::Propose => "proposes a repair",
+            RepairLevel::Push => "pushes a repair",
         };
-        match self.notices.join(", ").as_str() {
-            "" => return write!(f, "cannot see any pods"),
-            notices => write!(f, "watches {notices}")?,
+        if self.notices.is_empty() {
+            return write!(f, "regraft cannot see any pods");
         }
-        write!(f, "; {} reverts", verb(self.reverts))?;
+        let (seen, reverts) = (listed(self.notices.iter().cloned()), response(self.reverts));
         if self.adjusts == self.reverts {
-            return write!(f, ", scaling, limits and restarts");
+            return write!(
+                f,
+                "regraft watches {seen}. If something fails, it {reverts}"
+            );
         }
-        write!(f, "; {} scaling, limits and restarts", verb(self.adjusts))
+        write!(
+            f,
+            "regraft watches {seen}. After a bad release, it {reverts}. If pods need scaling or a restart, it {}",
+            response(self.adjusts)
+        )
     }
 }
 
@@ -275,20 +282,26 @@ mod tests {
         check(
             Mode::Auto,
             |_| {},
-            ("watches pods, logs; pushes reverts, scaling", "metrics"),
+            (
+                "watches pods and logs. If something fails, it pushes",
+                "metrics",
+            ),
         );
-        check(Mode::Observe, |_| {}, ("only records reverts", "`propose`"));
+        check(Mode::Observe, |_| {}, ("only reports it", "`propose`"));
         let not_built =
             |status: &mut DeployerStatus| status.not_built = Some("a plugin builds it".to_owned());
         check(
             Mode::Auto,
             not_built,
-            ("pushes reverts; pages for scaling", "plugin"),
+            (
+                "it pushes a repair. If pods need scaling or a restart, it pages",
+                "plugin",
+            ),
         );
         check(
             Mode::Propose,
             |status| status.unread = "add it".to_owned(),
-            ("pages for reverts", "add it"),
+            ("fails, it pages you", "add it"),
         );
     }
 }

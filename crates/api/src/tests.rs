@@ -153,7 +153,7 @@ fn every_phase_but_the_last_has_a_wait_with_its_end_and_its_way_out() {
             "member 2 to make a plan",
             "commit a fix, or run `regraft rollback storefront`",
         ),
-        (Phase::Planned, "its lock", &format!("run {veto}")),
+        (Phase::Planned, "its turn to commit", &format!("run {veto}")),
         (
             Phase::Locked,
             "member 2 to commit the plan",
@@ -170,7 +170,7 @@ fn every_phase_but_the_last_has_a_wait_with_its_end_and_its_way_out() {
         uncommitted.committed = None;
         check(&view, &uncommitted, &expected);
     }
-    let committed = verification("it has yet to be applied in eu, us");
+    let committed = verification("the repair is not applied yet in eu, us");
     check(&view, &incident(Phase::Committed), &committed);
     let lock = Lock {
         scope: LockScope::Application("cart".into()),
@@ -183,7 +183,7 @@ fn every_phase_but_the_last_has_a_wait_with_its_end_and_its_way_out() {
     };
     view.locks.insert("cart-12".into(), lock);
     let expected = format!(
-        "its lock {until}, because incident cart-12 has a lock; to end the wait, run {veto}"
+        "its turn to commit {until}, because incident cart-12 is being repaired; to end the wait, run {veto}"
     );
     check(&view, &incident(Phase::Planned), &expected);
 
@@ -230,7 +230,9 @@ fn a_committed_repair_names_the_clusters_it_still_waits_for() {
         SyncState::Synced,
         Health::Progressing,
     );
-    let expected = verification("it has yet to be applied in eu and healthy in us");
+    let expected = verification(
+        "the repair is not applied yet in eu, and the application is not healthy yet in us",
+    );
     check(&view, &committed, &expected);
     standing(
         &mut view,
@@ -239,11 +241,11 @@ fn a_committed_repair_names_the_clusters_it_still_waits_for() {
         SyncState::OutOfSync,
         Health::Healthy,
     );
-    let expected = verification("it has yet to be healthy in eu, us");
+    let expected = verification("the application is not healthy yet in eu, us");
     check(&view, &committed, &expected);
     standing(&mut view, "eu", "good", SyncState::Synced, Health::Healthy);
     standing(&mut view, "us", "good", SyncState::Synced, Health::Healthy);
-    let expected = verification("it has to stay healthy for 5m in eu, us");
+    let expected = verification("the application has to stay healthy for 5m in eu, us");
     check(&view, &committed, &expected);
 }
 

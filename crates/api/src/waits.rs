@@ -74,8 +74,8 @@ fn or_veto(incident: &Incident, awaited: impl Into<String>) -> Wait {
 
 fn lock(view: &View, incident: &Incident) -> Wait {
     let holder = view.locks.keys().find(|id| **id != incident.id);
-    let reason = holder.map(|other| format!("incident {other} has a lock"));
-    or_veto(incident, "its lock").because(reason.unwrap_or_default())
+    let reason = holder.map(|other| format!("incident {other} is being repaired"));
+    or_veto(incident, "its turn to commit").because(reason.unwrap_or_default())
 }
 
 /// The wait of a proposal.
@@ -192,16 +192,18 @@ fn effect(view: &View, incident: &Incident, application: &Application) -> String
     match (unapplied.is_empty(), unhealthy.is_empty()) {
         _ if all.is_empty() => format!("every cluster of {} is suspended", application.name),
         (false, false) => {
-            format!("it has yet to be applied in {unapplied} and healthy in {unhealthy}")
+            format!(
+                "the repair is not applied yet in {unapplied}, and the application is not healthy yet in {unhealthy}"
+            )
         }
-        (false, true) => format!("it has yet to be applied in {unapplied}"),
-        (true, false) => format!("it has yet to be healthy in {unhealthy}"),
+        (false, true) => format!("the repair is not applied yet in {unapplied}"),
+        (true, false) => format!("the application is not healthy yet in {unhealthy}"),
         (true, true) => {
             let recovery = incident.outages().next().map(|(_, blame)| {
                 format!(", and {} has to recover", blame.origin.qualified_name())
             });
             let (window, recovery) = (application.policy.verify_for, recovery.unwrap_or_default());
-            format!("it has to stay healthy for {window} in {all}{recovery}")
+            format!("the application has to stay healthy for {window} in {all}{recovery}")
         }
     }
 }

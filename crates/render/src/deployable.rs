@@ -85,6 +85,16 @@ pub fn deployable_folders(tree: &SourceTree) -> Vec<Deployable> {
     folders
 }
 
+/// The charts and kustomizations that [`deployable_folders`] leaves out because others build on them.
+#[must_use]
+pub fn base_folders(tree: &SourceTree) -> Vec<String> {
+    let Layout { built, bases, .. } = Layout::read(tree, "");
+    bases
+        .into_iter()
+        .filter(|path| built.contains_key(path.as_str()))
+        .collect()
+}
+
 /// The folder that a user named, among the files below it. None if it has no manifest.
 #[must_use]
 pub fn deployable_at(tree: &SourceTree, path: &str) -> Option<Deployable> {

@@ -61,7 +61,7 @@ pub use boundary::HEALING_STOPPED;
 pub use build_method::{KUSTOMIZATIONS, note_build_method};
 pub use closest::{closest, did_you_mean};
 pub use config::{Policies, configuration, with_policies};
-pub use deployable::{Deployable, FolderType, deployable_at, deployable_folders};
+pub use deployable::{Deployable, FolderType, base_folders, deployable_at, deployable_folders};
 pub use encrypted::is_encrypted;
 pub use excludes::leaves_out;
 pub use inputs::{config_maps_of, digests_of, inputs_of, references, scale_of};

@@ -479,8 +479,14 @@ impl Notes {
 
     fn hear(&self, text: &[u8]) {
         let mut said = self.said.borrow_mut();
-        let room = MAX_SAID_BYTES.saturating_sub(said.len());
-        said.extend_from_slice(&text[..text.len().min(room)]);
+        said.extend_from_slice(text);
+        if let Some(excess @ 1..) = said.len().checked_sub(MAX_SAID_BYTES) {
+            // A server reports its progress first and its error last, so the oldest whole lines go.
+            let line_end = said[excess..]
+                .iter()
+                .position(|byte| b"\r\n".contains(byte));
+            said.drain(..excess + line_end.unwrap_or(0));
+        }
     }
 
     /// What the server said to people, on one line, without its progress reports.

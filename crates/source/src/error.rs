@@ -42,7 +42,7 @@ impl Error {
     /// The problem of the place that asks for a source.
     pub(crate) fn of(&self, source: impl Display, location: Location) -> Problem {
         let action = match self {
-            Self::Fetching => "wait",
+            Self::Fetching => "regraft continues by itself when the download ends",
             Self::NotAllowed => "add that URL to `sources` in regraft.yaml",
             Self::Unreachable(_) => {
                 "check that this machine can reach the server (through the proxy, if one is set), and trusts the server's certificate"

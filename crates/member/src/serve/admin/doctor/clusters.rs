@@ -4,6 +4,7 @@ use crate::serve::member::Member;
 use regraft_alongside::Allowed;
 use regraft_api::CheckResult::{self, Failed, Warning};
 use regraft_api::{Check, ClusterDocument, ConnectionState};
+use regraft_model::SyncReason;
 use regraft_model::apply::{NAMESPACE_MISSING, NO_SUCH_KIND};
 use regraft_model::deployer::Tool;
 use regraft_model::finding::{SyncState, SyncStatus};
@@ -87,10 +88,15 @@ fn applications(view: &View) -> Vec<Check> {
         return vec![Check::ok("applications", "all", message)];
     }
     let mut checks = Vec::from_iter(stuck.iter().take(MAX_STUCK_LISTED).map(|status| {
+        let (result, state) = if status.sync.is(SyncReason::NotReadYet) {
+            (Warning, "has not synced yet")
+        } else {
+            (Failed, "cannot sync")
+        };
         Check::problem(
-            Failed,
+            result,
             ("applications", &status.key),
-            format!("it cannot sync: {}", status.sync.message),
+            format!("it {state}: {}", status.sync.message),
             format!(
                 "see `regraft describe application {}`",
                 status.key.application

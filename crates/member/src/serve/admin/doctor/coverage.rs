@@ -32,7 +32,7 @@ pub(super) fn applications(view: &View) -> Vec<Check> {
         )
     });
     let mut checks = Vec::from_iter(all.iter().take(MAX_APPLICATIONS).map(|(key, coverage)| {
-        let result = if coverage.adjusts == RepairLevel::Page {
+        let result = if coverage.adjusts == RepairLevel::Page || coverage.notices.is_empty() {
             CheckResult::Warning
         } else {
             CheckResult::Ok

@@ -18,9 +18,10 @@ use regraft_model::Object;
 use regraft_model::config::Fleet;
 use regraft_model::problem::Problem;
 use regraft_model::source::links::{is_within, resolved};
-use regraft_model::text::counted;
+use regraft_model::text::{counted, one_line};
 use regraft_process::failure::{Exit, Failure};
-use regraft_render::{Deployable, deployable_at, deployable_folders, did_you_mean};
+use regraft_remedy::account::listed;
+use regraft_render::{Deployable, base_folders, deployable_at, deployable_folders, did_you_mean};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -160,6 +161,13 @@ fn search(sources: &Sources) -> Result<Vec<Deployable>, Failure> {
             folders.len()
         );
         return Err(usage("NoFolder", message, ACTION));
+    }
+    let bases = base_folders(&files);
+    if !bases.is_empty() {
+        complain(&format!(
+            "Leaving out {}, which other folders build on. To deploy one of these, name it with --path.\n",
+            one_line(&listed(bases.iter().map(|path| shown(path).to_owned())))
+        ));
     }
     Ok(folders)
 }
