@@ -88,7 +88,7 @@ fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Appli
     let like = folders.find(|folder| folder.eq_ignore_ascii_case(path));
     let hint = like.map_or_else(String::new, |like| format!(" (there is `{like}`)"));
     format!(
-        "{what}{hint}; nothing is deleted: correct `spec.path` in {}, or remove the Application there",
+        "{what}{hint}; regraft leaves the deployed objects in place: correct `spec.path` in {}, or remove the Application there",
         application.location
     )
 }

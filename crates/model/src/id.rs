@@ -264,8 +264,7 @@ impl fmt::Display for ScopeProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "a scope is fleet, cluster/C, namespace/C/N, service/C/N/S, application/A or named/X, each name of 1 to {} \
-             bytes without control characters, and without slashes but after named/",
+            "a scope is fleet, cluster/C, namespace/C/N, service/C/N/S, application/A or named/X; each name must have 1 to {} bytes and no control characters, and only X may contain slashes",
             LockScope::NAME_BYTES_MAX
         )
     }

@@ -21,15 +21,15 @@ macro_rules! invariants {
 }
 
 invariants! {
-    I1 "I1" "a cluster changes only through a commit on the tracked branch, or drift back to it",
-    I2 "I2" "at most one live plan per scope; fences only rise; a stale fence writes nothing",
-    I3 "I3" "the parent of our commit is the plan's parent",
-    I4 "I4" "equal applied index means equal state",
-    I5 "I5" "prune touches only our inventory, never after a render with problems, never more than the delete cap without a confirmation",
-    I6 "I6" "same commit, same world: no writes",
-    I7 "I7" "no plan from stale, missing or too little evidence",
-    I8 "I8" "repairs of an application and in a cluster are bounded, and every incident ends",
-    I9 "I9" "a person's revert of our commit is a veto",
-    I10 "I10" "during a storm nothing is touched",
-    I11 "I11" "nothing acknowledged is lost, and no action happens twice",
+    I1 "I1" "a cluster changes only through a commit on the tracked branch, or when regraft corrects drift",
+    I2 "I2" "only one repair at a time has the lock of a scope; fencing tokens only increase, and a member with an outdated token cannot write",
+    I3 "I3" "regraft pushes a repair only on top of the commit that it planned the repair for",
+    I4 "I4" "members that have applied the same Raft log entries have the same state",
+    I5 "I5" "pruning deletes only objects in the application's inventory; it never runs after a render with errors, and needs a confirmation to exceed the deletion limit",
+    I6 "I6" "regraft writes nothing while the commit and the cluster are unchanged",
+    I7 "I7" "regraft plans no repair from stale, missing or insufficient evidence",
+    I8 "I8" "the number of repairs is limited for each application and each cluster, and every incident ends",
+    I9 "I9" "if a user reverts a repair, regraft treats that as a veto and does not repeat the repair",
+    I10 "I10" "during a mass failure, regraft commits nothing, except to undo a harmful repair",
+    I11 "I11" "no acknowledged write is lost, and no action happens twice",
 }

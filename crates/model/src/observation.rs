@@ -33,14 +33,14 @@ macro_rules! observations {
 observations! {
     "Failing requests: the place of a change" {
         RefusesPods:               Odds(60.0),  "it blocks the creation of pods for {it}";
-        CutsOffOrigin:             Odds(60.0),  "it cut off {origin}, the deepest service that fails";
-        CutsOffCallee:             Odds(60.0),  "it cut off {it}, which {origin} calls";
+        CutsOffOrigin:             Odds(60.0),  "it cut off the traffic to {origin}, where the chain of failing calls ends";
+        CutsOffCallee:             Odds(60.0),  "it cut off the traffic to {it}, which {origin} calls";
         AtBrokenCallee:            Odds(40.0),  "it changed {it}, and the calls of {origin} to it fail";
         AtOrigin:                  Odds(24.0),  "it changed {origin}, the deepest service that fails";
         AtRoute:                   Odds(24.0),  "it changed the route to {origin}";
         AtStarvedCallee:           Odds(16.0),  "it changed {it}, which the requests of {origin} no longer reach";
         AtCallee:                  Odds(12.0),  "it changed {it}, which {origin} calls";
-        AtProxy:                   Odds(12.0),  "it changed the proxy, which no longer passes the requests of {origin} on";
+        AtProxy:                   Odds(12.0),  "it changed the proxy, which no longer forwards requests to {origin}";
         AtDependency:              Odds(10.0),  "it changed {it}, which {origin} depends on";
         AtCalleeSettings:          Odds(10.0),  "it changed the settings of {it}, which {origin} calls";
         AtQueueUser:               Odds(6.0),   "it changed {it}, which shares a queue with {origin}";
@@ -55,7 +55,7 @@ observations! {
         Unnamed:                   Odds(0.5),   "no pod refers to it";
         WholeCluster:              Odds(0.08),  "it applies to the whole cluster";
         SpareAddress:              Doubt(0.1),  "callers and routes use another Service of {it}";
-        NewConnections:            Doubt(0.8),  "its pods opened the first connections since {it} changed";
+        NewConnections:            Doubt(0.8),  "an earlier commit changed {it}, and these pods opened the first connections to it since then";
         OnlyChange:                Odds(6.0),   "it is the only change in the cluster within an hour";
         ProxyRefuses:              Odds(3.0),   "the proxy itself rejects the requests";
         CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
@@ -63,12 +63,12 @@ observations! {
     "Failing requests: time" {
         Coincides:                 Odds(4.0),   "the failures began as it took effect";
         Soon:                      Odds(1.0),   "the failures began {it} after it";
-        Late:                      Odds(0.42),  "the failures began as late as {it} after it";
+        Late:                      Odds(0.42),  "the failures did not begin until {it} after it";
         ServedWell:                Doubt(0.12), "requests succeeded for {it} after it took effect";
         BeforeNewPods:             Doubt(0.03), "the failures began before its first pod was ready";
         DuringRestart:             Doubt(0.8),  "it was deployed while a restart was making requests fail";
         SeenLate:                  Doubt(0.1),  "regraft first saw it deployed {it} after the failures began";
-        LikelyLater:               Doubt(0.1),  "the number of failures in the first scrape suggests that they began {it} before it";
+        LikelyLater:               Doubt(0.1),  "the error count in the first scrape suggests that the failures began {it} before it took effect";
         Verified:                  Doubt(0.02), "it was verified before the failures began";
     }
     "Failing requests: pods and load" {
@@ -91,11 +91,11 @@ observations! {
     "Failing requests: reasons to require approval" {
         Rival:                     Doubt(0.3),  "{it} is an equally likely cause";
         PossibleFix:               Doubt(0.3),  "{it} changed the failing service after the failures began, and may be somebody's fix";
-        HiddenOnset:               Doubt(0.3),  "its slow rollout hides when the failures began, and no call to its service is seen to fail";
+        HiddenOnset:               Doubt(0.3),  "its slow rollout makes it unclear when the failures began, and metrics show no failed calls to the changed service";
         OneOfMany:                 Doubt(0.3),  "many other services began to fail at the same time, without a change";
-        MayMoveTraffic:            Doubt(0.3),  "no request is seen to fail, and the commit may be meant to move the traffic";
-        MayRetire:                 Doubt(0.3),  "the commit may be meant to retire {origin}";
-        MayPauseWork:              Doubt(0.3),  "no request is seen to fail, and the commit may be meant to change how much work is done";
+        MayMoveTraffic:            Doubt(0.3),  "no failed requests were measured, and the commit may have moved the traffic elsewhere on purpose";
+        MayRetire:                 Doubt(0.3),  "the commit may have retired {origin} on purpose";
+        MayPauseWork:              Doubt(0.3),  "no failed requests were measured, and the commit may have paused or slowed the background work on purpose";
         NoRequestFails:            Doubt(0.3),  "no request that depends on {it} fails so far";
         MayBeHarmless:             Doubt(0.3),  "the request counts do not prove that fewer user requests succeed";
     }
@@ -137,8 +137,8 @@ observations! {
         FitsCommitToo:             For(55),     "there is a cause outside Git, but the commit may have triggered it";
         EndedBySignal:             For(50),     "container {it} is killed by a signal, and not for running out of memory";
         Coincidence:               For(40),     "another service fails too, but nothing links the two failures";
-        JustEnded:                 Against(10), "it has just ended, and the pods may still recover";
-        CallCycle:                 Against(60), "the services that {it} calls fail because of it in turn";
+        JustEnded:                 Against(10), "the external problem has just ended, and the pods may still recover";
+        CallCycle:                 Against(60), "the services that {it} calls are failing only because {it} itself is failing";
     }
     "Latency" {
         CalleeFirst:               For(90),     "it calls {it}, which got slow, busy or failing first";
@@ -164,7 +164,7 @@ observations! {
         KilledWithoutRecentGrowth: For(92),     "the kernel kills a container whose memory has not grown lately";
         GrowsWithAge:              For(90),     "memory grows steadily with the age of the pods, and not with their requests";
         GrowsWithRequests:         For(85),     "memory rose with the requests";
-        WouldFillUp:               Against(95), "a higher limit would fill up too";
+        WouldFillUp:               Against(95), "the container would reach a higher memory limit too";
         LevelForDays:              Against(95), "its memory has been level for more than a day";
     }
     "Other signals" {

@@ -117,7 +117,7 @@ pub(crate) fn unchecked(case: &Case<'_>, diff_hash: &str) -> Option<Rejected> {
     let reason = case.admissions.get(diff_hash)?.first(Ground::Unasked)?;
     Some(Rejected {
         alternative: "wait for admission".to_owned(),
-        message: format!("it is unchecked in {reason}"),
+        message: format!("regraft could not do a dry run in {reason}"),
     })
 }
 

@@ -115,8 +115,7 @@ fn downgrades(changes: &Changes) -> impl Iterator<Item = (&ObjectKey, &Object)> 
 fn warning(policy: &Policy, workload: &str, state: &str) -> Option<String> {
     policy.downgrades.need_review().then(|| {
         format!(
-            "the downgrade of {workload} may be one-way: the new version has served with {state}, and no pod would keep \
-             serving (`downgrades: Safe` in policy {} allows it)",
+            "the downgrade of {workload} may be one-way: the new version has run with {state}, and may have migrated its data. No pod would keep serving if the old version cannot start (`downgrades: Safe` in policy {} allows it)",
             policy.name
         )
     })

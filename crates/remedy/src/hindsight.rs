@@ -28,7 +28,12 @@ pub fn grade(incident: &Incident) -> Option<Hindsight> {
         (Some(_), OutcomeKind::Escalated) => {
             let noted = incident.hindsight.clone();
             let unjudged = noted.filter(|noted| noted.grade == Grade::Unknown);
-            unjudged.unwrap_or_else(|| judged(Grade::Wrong, "the incident was still escalated"))
+            unjudged.unwrap_or_else(|| {
+                judged(
+                    Grade::Wrong,
+                    "regraft had to escalate the incident despite the repair",
+                )
+            })
         }
         (Some(_), _) => judged(
             Grade::Unknown,

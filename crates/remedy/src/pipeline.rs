@@ -54,12 +54,14 @@ impl<'a> Change<'a> {
         let in_use =
             others.find(|key| case.basis == Basis::Earlier && !revert.failing.contains(key));
         let refused = revert.refused.as_ref().map(|refusal| {
-            format!("the repair is only a partial revert, because the rest is refused in {refusal}")
+            format!("the repair is only a partial revert, because a dry run of the full revert is refused in {refusal}")
         });
         let risks = [
             refused,
             crate::downgrade::one_way(case, revert),
-            in_use.map(|key| format!("it also changes {key}, which is verified")),
+            in_use.map(|key| {
+                format!("the revert also changes {key}, which is not one of the failing workloads")
+            }),
         ];
         Self {
             action: Action::Rollback(rollback),

@@ -293,7 +293,7 @@ impl From<Decision> for Decided {
             Decision::AlreadyCommitted { revision } => {
                 Self::Other(format!("already committed as {}", revision.short()))
             }
-            _ => Self::Other("ask about other edits first".to_owned()),
+            _ => Self::Other("run a trial build or a dry run of other edits first".to_owned()),
         }
     }
 }

@@ -295,7 +295,7 @@ fn nothing_to_restore(case: &Case<'_>, states: &InputHistory<'_>, suspects: &[us
         }
         return Stop::escalate(
             "NothingToRestore",
-            "the files of the suspect commits are already restored, but another commit changed the workloads",
+            "there is nothing left to revert: the suspect commits are already undone, but another commit also changed the failing workloads; check that commit",
         );
     };
     let suspects = states.suspect_commits();
@@ -357,7 +357,7 @@ pub(crate) fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Re
                     "a range or a branch in {location} now resolves to version {version}; pin the version that worked, and check the commits since {}",
                     case.history.from.short()
                 ),
-                None => format!("look at `path` and `namespace` in {location}"),
+                None => format!("check whether `path` or `namespace` changed in {location}"),
             };
             let reason = if moved.is_some_and(|version| !is_commit_id(version)) {
                 crate::CHANGED_OUTSIDE_GIT

@@ -62,7 +62,9 @@ pub fn hold(alertmanagers: &[Alertmanager], now: Timestamp, subject: &Subject) -
         .find(|cluster| longest(cluster).is_none())
     {
         hold.kind = HoldKind::PartlySilenced;
-        hold.message += &format!("; nobody silenced {cluster}, but one commit changes both");
+        hold.message += &format!(
+            "; nobody silenced {cluster}, but a repair commit would change the silenced cluster too"
+        );
     }
     Some(hold)
 }

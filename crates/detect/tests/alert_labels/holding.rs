@@ -174,7 +174,7 @@ fn a_silence_in_one_cluster_holds_the_commit_for_all_and_says_who_why_and_until_
     assert_eq!(
         held.message,
         "ada silenced storefront in us until 2023-11-14T23:13:20.000Z: migration (silence s1 of Alertmanager main); \
-         nobody silenced eu, but one commit changes both"
+         nobody silenced eu, but a repair commit would change the silenced cluster too"
     );
     assert_eq!(held.alertmanager, "main");
     assert!(alertmanagers[0].is_source_of(&held.message));

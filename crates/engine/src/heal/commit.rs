@@ -80,7 +80,10 @@ impl Remediation {
         let scope = LockScope::Application(incident.application.clone());
         let mut locks = step.state.locks.values();
         if let Some(held) = locks.find(|lock| lock.scope == scope && lock.expires_at > step.now) {
-            let reason = format!("{} repairs the same application", held.incident);
+            let reason = format!(
+                "incident {} is repairing the same application",
+                held.incident
+            );
             return step.report(step.wait_for("its lock", reason), vec![]);
         }
         let policy = &application.policy;

@@ -404,7 +404,7 @@ pub(super) fn frozen(
         return effective.stopped.clone();
     };
     Some(format!(
-        "its configuration is broken, so the last valid one applies: {why}"
+        "the application's configuration is invalid, so regraft keeps using the last valid one: {why}"
     ))
 }
 

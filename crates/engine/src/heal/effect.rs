@@ -172,7 +172,7 @@ impl Step<'_> {
             .way_out(holdup.way_out);
         if is_stalled(incident) && self.has_other_fault() {
             let message = format!(
-                "{commit} stays, but regraft must handle another failure first; it waited for {wait}"
+                "{commit} stays in Git, but regraft must handle another failure first; this incident waited for {wait}"
             );
             return Some(end(OutcomeKind::Escalated, message, vec![]));
         }

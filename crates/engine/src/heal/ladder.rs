@@ -88,7 +88,7 @@ impl Step<'_> {
         let (grade, message) = match (outcome, worked) {
             (OutcomeKind::Verified, _) => (Grade::Right, "regraft verified it"),
             (OutcomeKind::Unverified, Worked::No(_)) if !remedy.only_contains() => {
-                (Grade::Wrong, "the symptom continued after it")
+                (Grade::Wrong, "the symptom continued after the repair")
             }
             (OutcomeKind::Unverified, _) => (Grade::Unknown, CANNOT_TELL),
             (OutcomeKind::Escalated, Worked::CannotTell) if self.is_head_healthy() => {

@@ -190,7 +190,7 @@ impl Remediation {
         let (now, incident, application) = (step.now, step.incident, step.application);
         if application.repository != incident.repository {
             let message = format!(
-                "the repository {} configures it now",
+                "the application is now configured in the repository {}",
                 application.repository
             );
             return Some(end(OutcomeKind::Superseded, message, vec![]));
@@ -303,7 +303,7 @@ pub(crate) fn verify_deadline(
 /// The end of an incident whose deadline passed.
 fn time_out(incident: &Incident) -> Transition {
     let message = match incident.waits_for.as_str() {
-        "" => format!("its deadline in phase {} passed", incident.phase),
+        "" => format!("the incident's deadline passed in phase {}", incident.phase),
         waits_for => format!("the incident's deadline passed; it waited for {waits_for}"),
     };
     let outcome = if incident.is_observed() && !incident.is_asked_for() {

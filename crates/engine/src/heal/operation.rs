@@ -44,7 +44,7 @@ pub(super) fn mute_cleanup(incident: &Incident, transition: Transition) -> Trans
         } => message.as_str(),
         Transition::Wait {
             plan: Some(plan), ..
-        } if plan.delivery == Delivery::Propose => "its removal would need a review",
+        } if plan.delivery == Delivery::Propose => "removing the file would require approval",
         _ => return transition,
     };
     let message = format!(

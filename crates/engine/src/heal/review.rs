@@ -102,7 +102,7 @@ pub(super) fn keep_approval(
     let branch = incident.proposal_branch(&incident.plan.as_ref()?.id);
     let wait = step.wait_for(
         "the guards to allow the approved repair",
-        format!("one of them objects ({obstacle})"),
+        format!("a guard blocks it ({obstacle})"),
     );
     let wait = wait.way_out(format!("merge {branch}"));
     if step.shows(&wait) {

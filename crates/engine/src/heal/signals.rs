@@ -152,7 +152,7 @@ impl Remediation {
             SignalClass::SurgeOver => "the load came back",
             SignalClass::LoadAhead => "the forecast no longer expects extra load",
             SignalClass::Scheduled => "no schedule requires extra pods any more",
-            SignalClass::AheadOver => "its pods are needed again",
+            SignalClass::AheadOver => "the extra pods are needed again",
             SignalClass::Security => "its security events no longer apply",
             SignalClass::Leak => "its memory has stopped growing",
             SignalClass::OutOfMemory => "its containers are no longer OOM-killed",

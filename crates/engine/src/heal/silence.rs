@@ -102,7 +102,7 @@ impl Step<'_> {
             }
             HoldKind::Unknown => (
                 "an answer",
-                "make Alertmanager answer, or set `whenUnreachable: repair`",
+                "restore regraft's connection to Alertmanager, or set `whenUnreachable: repair`",
             ),
             HoldKind::Starting => ("an answer", "check that Alertmanager is up"),
         };

@@ -281,7 +281,10 @@ impl Step<'_> {
         }
         if let Some(target) = other_in_trouble(self.state, now, plan, incident.phase_since) {
             return self.report(
-                self.wait_for(format!("{target} to recover"), "the commit repairs it too"),
+                self.wait_for(
+                    format!("{target} to recover"),
+                    "the same commit is meant to repair that application too",
+                ),
                 vec![],
             );
         }

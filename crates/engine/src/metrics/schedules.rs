@@ -179,7 +179,7 @@ pub(crate) fn no_pods_ahead(
     }
     let autoscalers = observed.autoscalers();
     if !keeps_enough_incidents(target) {
-        let why = "too many incidents ended within two days, so regraft may have lost track of users' vetoes";
+        let why = "more incidents ended within two days than regraft keeps, so it cannot tell whether a user vetoed this scaling";
         return Some(why.to_owned());
     }
     if min_replicas(target, git, observed, autoscalers.get(key), key).is_none() {

@@ -14,7 +14,7 @@ const UNSEEN_FOR: Seconds = Seconds(60);
 /// Longest message in bytes: statuses are replicated.
 const MAX_MESSAGE_BYTES: usize = 1024;
 
-const EDITED: &str = "; its file was changed after it began, which has no effect: to run it again, give it a new name";
+const EDITED: &str = "; the operation had already begun when its file was changed, so the change has no effect: to run it again, give it a new name";
 const UNCLEAR: &str =
     "; it is paused until `regraft validate` accepts its file and the rest of `.regraft/`";
 const LIFTED: &str = "a user has uncordoned the node, so regraft leaves it uncordoned";

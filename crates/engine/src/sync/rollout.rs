@@ -61,7 +61,7 @@ pub(super) fn turn(
     let unavailable = before.filter(|cluster| !running(cluster).is_some_and(is_available));
     (unavailable.take(max_unavailable).count() == max_unavailable).then(|| {
         let message = format!(
-            "waiting for earlier clusters of its partition, which are updated {} at a time",
+            "waiting for earlier clusters of its partition: the rollout updates {} at a time",
             counted(max_unavailable, "cluster")
         );
         (Hold::Turn, message)

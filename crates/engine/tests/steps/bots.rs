@@ -245,7 +245,7 @@ fn without_a_file_regraft_reverts_once_more_and_pages_with_the_line() {
     fail(&mut shop, FLUX, "1.1");
     shop.wait(900);
     assert_eq!((shop.git.requests.len(), shop.pages.len()), (2, 2));
-    assert_contains(&shop.pages[1].1, "makes no third");
+    assert_contains(&shop.pages[1].1, "will not revert it a third time");
     assert_contains(&shop.pages[1].1, "Escalated: SameAction");
     assert_contains(&shop.pages[1].1, line);
 }
@@ -319,7 +319,7 @@ fn a_bot_that_pushes_before_the_revert_is_applied_starts_no_war() {
         "{:?}",
         shop.pages
     );
-    assert_contains(&shop.pages[1].1, "makes no third");
+    assert_contains(&shop.pages[1].1, "will not revert it a third time");
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn a_version_is_counted_although_people_change_the_workload_between_its_pushes()
         recover(&mut shop);
     }
     assert_eq!(shop.git.requests.len(), 2);
-    assert_contains(&shop.pages[1].1, "makes no third");
+    assert_contains(&shop.pages[1].1, "will not revert it a third time");
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn no_pod_is_evicted_whose_successor_would_take_the_room_again() {
         world.see(pod("cart-1", "n1", "2Gi"));
         world.see(waiting("api-3", "3Gi"));
         world.wait(6);
-        assert_contains(&world.page(), "no eviction makes room");
+        assert_contains(&world.page(), "evicting pods would not make room");
     }
 }
 
@@ -270,7 +270,7 @@ fn a_scale_up_under_way_gets_its_time_before_any_eviction() {
 fn no_pod_is_evicted_for_one_that_needs_a_device() {
     let mut world = crowded(json!({"spec": {"resourceClaims": [{"name": "gpu"}]}}));
     world.wait(6);
-    assert_contains(&world.page(), "no eviction makes room");
+    assert_contains(&world.page(), "evicting pods would not make room");
 }
 
 #[test]

@@ -598,7 +598,7 @@ fn a_take_back_is_only_proposed_if_the_failure_ends_before_it() {
     assert_eq!(world.file("cart"), server("cart", 1, ""));
     assert_eq!(world.git.proposals().len(), 1);
     let plan = format!("{:?}", world.newest_incident().plan);
-    assert_contains(&plan, "the failure has ended since");
+    assert_contains(&plan, "the failure has now ended");
 }
 
 #[test]

@@ -238,7 +238,7 @@ fn a_folder_that_is_gone_deletes_nothing_and_says_what_to_do() {
     for part in [
         "there is no folder `apps/web`",
         "there is `apps/WEB`",
-        "nothing is deleted",
+        "leaves the deployed objects in place",
     ] {
         assert!(told.contains(part), "{told}");
     }

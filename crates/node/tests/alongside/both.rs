@@ -193,7 +193,7 @@ fn a_bot_that_insists_gets_two_reverts_and_then_a_page(team: &Team<'_>) {
     for (outcome, words, commits) in [
         ("Verified", "", "1"),
         ("Escalated", "BotRepeats", "1"),
-        ("Escalated", "makes no third", "0"),
+        ("Escalated", "will not revert it a third time", "0"),
     ] {
         bot.git(["pull", "--ff-only", "origin", "main"]).unwrap();
         bot.replace(MANIFEST, GOOD, CRASHING).unwrap();

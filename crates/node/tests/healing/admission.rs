@@ -75,7 +75,10 @@ fn a_trio_whose_admin_ports_are_closed_to_each_other_gets_its_rollback() {
     assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
     let told = describe(&fleet, &incident);
     let words = told.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("it is unchecked in"), "{told}");
+    assert!(
+        words.contains("regraft could not do a dry run in"),
+        "{told}"
+    );
     assert!(words.contains("cannot reach member"), "{told}");
     assert!(!words.contains("got no response"), "{told}");
     assert!(!words.contains("Admission passed"), "{told}");

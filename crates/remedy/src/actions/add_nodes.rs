@@ -79,7 +79,7 @@ fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
         )),
         Some(replicas) if replicas > nodes => {
             let why = format!(
-                "{key} already asks for {replicas} nodes, and {nodes} exist: look at its Machines"
+                "{key} already asks for {replicas} nodes, but only {nodes} exist: check why its Machines have not joined"
             );
             Err(cannot(signal, &why))
         }

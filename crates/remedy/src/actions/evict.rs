@@ -36,6 +36,6 @@ impl Repair for EvictLowPriority {
     }
 
     fn advice(&self, _: &Incident) -> String {
-        "someone must check that the evicted pods found room.".to_owned()
+        "someone must check that the evicted pods are running on other nodes.".to_owned()
     }
 }

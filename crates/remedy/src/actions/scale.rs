@@ -60,7 +60,7 @@ impl Repair for ScaleHorizontal {
 pub(crate) fn routine_drafts(case: &Case<'_>, class: SignalClass) -> Vec<Result<Draft, Stop>> {
     let signals = strongest(case, class);
     if signals.is_empty() {
-        let message = "no workload needs a different replica count in all of its clusters";
+        let message = "the clusters share one replica count, and do not all need it changed";
         return vec![Err(Stop::escalate("NotAgreed", message))];
     }
     let draft = |signal| set_replicas(case, class, signal);
@@ -97,7 +97,7 @@ fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Re
     let to = signal.replicas.min(ceiling);
     if to <= pods {
         let message = format!(
-            "{}; {pods} pods run, and scaleLimit of policy {} and the maximum of {autoscaler} let regraft raise the autoscaler's minimum only to {ceiling}: raise one of those two limits",
+            "{}; {pods} pods are running, and regraft may raise the autoscaler's minimum only to {ceiling}: raise scaleLimit of policy {}, or the maximum of {autoscaler}",
             signal.evidence, case.application.policy.name
         );
         return Err(Stop::escalate("AtLimit", message));

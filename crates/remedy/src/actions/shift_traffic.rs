@@ -30,7 +30,7 @@ impl Repair for ShiftTraffic {
         if others.any(|other| facts::WEIGHTS.of(other) != facts::WEIGHTS.of(signal)) {
             return Err(cannot(
                 signal,
-                "other backends fail in another cluster, and all clusters share the weights",
+                "different backends are failing in another cluster, and one set of traffic weights applies to all clusters",
             ));
         }
         let weights = weights(case, signal)?;
@@ -101,7 +101,7 @@ fn failing_elsewhere(
             *cluster != trigger.cluster && status(case, cluster).is_some_and(fails)
         })?;
         Some(format!(
-            "{} fails in {cluster}, and all clusters share the weights",
+            "{} fails in {cluster}, and would get more traffic there too, because all clusters share the weights",
             workload.name
         ))
     })

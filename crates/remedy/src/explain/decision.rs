@@ -94,7 +94,8 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
     let Some(found) = outage.accusation().filter(is_recorded) else {
         return Gate::Decided(wait(
             case,
-            "the incident has not recorded the newest suspect yet".to_owned(),
+            "regraft has found a new suspect commit, and is still adding it to the incident"
+                .to_owned(),
             results,
         ));
     };

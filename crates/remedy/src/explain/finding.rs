@@ -112,7 +112,7 @@ impl Outage {
         )];
         if !self.joined.is_empty() {
             let joined = some_of(self.joined.clone(), MAX_JOINED);
-            parts.push(format!("{joined} began to fail with it"));
+            parts.push(format!("{joined} began to fail at the same time"));
         }
         let victims = self.victims.iter();
         let victims = victims.map(|victim| victim.workload.qualified_name());
@@ -144,7 +144,7 @@ impl Outage {
                     .map(|text| format!(", but {text}"))
                     .unwrap_or_default();
                 format!(
-                    "{} of {} came {before} before{against}",
+                    "{} of {} was deployed {before} before the failure{against}",
                     suspect.named(),
                     suspect.application
                 )

@@ -48,7 +48,7 @@ pub(crate) fn external_cause_in<'a>(
             .unchanged_dependent(clue)
             .filter(|unchanged| **unchanged != finding.symptom.workload)?;
         return Some(format!(
-            "{} fails for {unchanged} too, which no commit changed",
+            "the calls from {unchanged} to {} fail too, and no commit changed that caller",
             clue.subject
         ));
     }

@@ -449,7 +449,10 @@ fn services_of_different_namespaces_are_one_outage_only_if_ten_fail() {
     let ten = failing("a b c d e f g h i j");
     ten.check(&["a+b+c+d+e+f+g+h+i+j: page"]);
     let page = outages(&ten.0, [].iter())[0].describe();
-    assert!(page.contains("i/i and j/j began to fail with it"), "{page}");
+    assert!(
+        page.contains("i/i and j/j began to fail at the same time"),
+        "{page}"
+    );
 }
 
 #[test]

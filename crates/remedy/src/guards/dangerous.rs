@@ -17,7 +17,7 @@ const MAX_NAMED: usize = 5;
 const HASH_CHARS: usize = 10;
 /// The danger of a partial rollback where hooks or waves order a release.
 pub(super) const MIXES_RELEASES: &str =
-    "lets hooks and later waves go on with an untested mix of old and new objects";
+    "lets hooks and later sync waves run with an untested mix of old and new objects";
 
 /// A person decides about a revert of dangerous objects, and about any change with a risk.
 pub(super) fn of_change(case: &Case<'_>, change: &Change<'_>) -> GuardResult {

@@ -159,7 +159,9 @@ pub(crate) fn cannot_edit(case: &Case<'_>, action: Option<&Action>) -> Option<St
     let (deployer, tool) = (reported(case)?, case.application.deployer.as_ref()?.tool);
     let message = match case.history.tip.why_not_built() {
         _ if matches!(action, Some(Action::Operate(_))) => {
-            format!("{tool} deploys it, so regraft does not act in the cluster")
+            format!(
+                "{tool} deploys this application, so regraft does not change its cluster directly"
+            )
         }
         _ if deployer.repository.is_none() => deployer.unread.clone(),
         why => format!(
@@ -182,7 +184,7 @@ fn ignored_edit(case: &Case<'_>, change: &Change<'_>) -> Option<String> {
     let advice = match chart_version::raised(case, &change.edits) {
         Some(_) if case.incident.was_made_worse() => return None,
         Some(_) => format!(
-            ", so the repair also raises it in {chart}; `reconcileStrategy: Revision` avoids that"
+            ", so the repair also raises the version in {chart}; with `reconcileStrategy: Revision`, that is not needed"
         ),
         None => format!("; also raise `version` in {chart}, or set `reconcileStrategy: Revision`"),
     };

@@ -56,7 +56,7 @@ pub(super) fn sight(case: &Case<'_>) -> String {
     match Vec::from_iter(away(case).map(ClusterName::as_str)).as_slice() {
         [] => format!("regraft can see all clusters ({})", clusters(case).count()),
         names => format!(
-            "regraft decides without {}, which it cannot see",
+            "regraft cannot see {}, and decides from the other clusters",
             in_words(names)
         ),
     }

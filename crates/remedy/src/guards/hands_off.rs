@@ -15,7 +15,7 @@ pub(super) fn check(case: &Case<'_>, action: &Action) -> impl Iterator<Item = Gu
         .operation()
         .filter(|operation| operation.task.node().is_some())
         .map(|operation| {
-            let free = "there is no outage, and the cluster can spare the node";
+            let free = "there is no widespread node failure, and the cluster can spare the node";
             to_result(case, Guard::Nodes, context.node_objection(operation), free)
         });
     for_older_members(case, hands_off).into_iter().chain(nodes)

@@ -117,13 +117,13 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
             return passed(Guard::Evidence, FRESH);
         }
         [] if class.is_over() && crate::actions::scale::strongest(case, class).is_empty() => {
-            "a cluster needs the pods again".to_owned()
+            "one of the clusters needs the extra pods again".to_owned()
         }
         [] if signals_of(case, class).next().is_some() => match unverified(case, class) {
             None => return passed(Guard::Evidence, FRESH),
             Some(cluster) if status(case, cluster).is_some_and(|status| status.is_held()) => {
                 format!(
-                    "a rollout, a dependency or a window is delaying a commit for {cluster}, and a repair would deploy it early"
+                    "a repair pushed now would also deploy an earlier commit to {cluster}, which is still waiting for a staged rollout, a dependency or a sync window"
                 )
             }
             Some(cluster) => {

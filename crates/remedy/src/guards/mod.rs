@@ -84,9 +84,9 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
                 results.extend(metrics::restart_of_unverified(case));
             }
             [
-                passed(Guard::PartialFailure, "no release is blamed"),
+                passed(Guard::PartialFailure, "this check applies only to reverts"),
                 veto::of_adjustment(case, action),
-                passed(Guard::Ineffective, "no release is blamed"),
+                passed(Guard::Ineffective, "this check applies only to reverts"),
             ]
         }
     };

@@ -61,7 +61,7 @@ pub(super) fn partial_failure(
             PartialFailure::Propose => propose(Guard::PartialFailure, reason),
             PartialFailure::Revert => passed(
                 Guard::PartialFailure,
-                format!("{reason}; the policy says revert"),
+                format!("{reason}; the policy says revert anyway"),
             ),
         };
     }
@@ -92,7 +92,7 @@ pub(super) fn partial_failure(
     passed(
         Guard::PartialFailure,
         format!(
-            "the release is healthy in no cluster, and fails in {failing} of {}",
+            "the release is not known to be healthy in any cluster ({failing} of {} failing)",
             case.fleet.active_clusters(case.application).count()
         ),
     )

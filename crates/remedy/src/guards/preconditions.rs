@@ -44,7 +44,10 @@ pub(super) fn frozen(case: &Case<'_>) -> GuardResult {
 /// I10. The incident waits, and names the commits that it would revert without the storm.
 pub(super) fn storm(case: &Case<'_>, suspects: &[&Commit]) -> GuardResult {
     let Some(storm) = case.storm else {
-        return passed(Guard::Storm, "no mass failure is under way");
+        return passed(
+            Guard::Storm,
+            "regraft sees no mass failure (many workloads failing at once for an unknown reason)",
+        );
     };
     let mut message = storm.reason.clone();
     if let Some((newest, earlier)) = suspects.split_last() {
@@ -79,7 +82,7 @@ pub(super) fn other_installation(case: &Case<'_>) -> GuardResult {
         Some((commit, by)) => propose(
             Guard::OtherInstallation,
             format!(
-                "{} is by regraft installation {by}, not by this one ({}): only one installation may repair these files",
+                "commit {} was made by regraft installation {by}, not by this one ({}): only one installation may repair these files",
                 commit.revision.short(),
                 case.installation
             ),

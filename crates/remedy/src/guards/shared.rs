@@ -123,7 +123,7 @@ fn known_readers(
     let describe = |how: &str| format!("{read_by} {names}: {how}");
     let one_way = readers.iter().find_map(|reader| one_way_for(case, reader));
     match decisive {
-        ReaderState::Healthy => propose(guard, describe("healthy with them")),
+        ReaderState::Healthy => propose(guard, describe("healthy with the current files")),
         ReaderState::LeftToPeople => propose(
             guard,
             describe("not in auto mode, suspended, or not repaired automatically"),
@@ -153,9 +153,10 @@ fn known_readers(
             None if decisive == ReaderState::Away => {
                 passed(guard, describe("in clusters that regraft cannot see"))
             }
-            None if decisive == ReaderState::Spared => {
-                passed(guard, describe("held back from the bad commit"))
-            }
+            None if decisive == ReaderState::Spared => passed(
+                guard,
+                describe("still waiting for the bad commit, and so not affected by the revert"),
+            ),
             None => passed(
                 guard,
                 describe("failing too, and repaired by the same commit"),

@@ -95,12 +95,13 @@ pub(super) fn of_revert(
             Some((incident, Adjustment { field, object, .. })) => propose(
                 Guard::Veto,
                 format!(
-                    "it also sets `{field}` of {object} as {incident} did, which someone reverted"
+                    "the repair sets `{field}` of {object} to the same value as the repair of {incident}, which someone reverted"
                 ),
             ),
-            None if repeated.is_some() => {
-                passed(Guard::Veto, "only a bot undid this repair before")
-            }
+            None if repeated.is_some() => passed(
+                Guard::Veto,
+                "a bot undid this repair before, which does not count as a veto",
+            ),
             None => passed(Guard::Veto, "nobody has reverted or vetoed this repair"),
         },
     }
@@ -198,10 +199,10 @@ pub(super) fn third_revert(
             .any(|(_, plan)| plan.action.repeats().is_some());
     let advice = release.advice.as_deref();
     let why = format!(
-        "{} pushed {} again after two reverts, and regraft makes no third; {}, then revert it by hand",
+        "{} pushed {} again after two reverts, and regraft will not revert it a third time; {}, then revert it by hand",
         release.author,
         bots::named(release),
-        advice.unwrap_or("check that the bot's configuration skips it and is applied")
+        advice.unwrap_or("check that the bot is configured to skip that version, and that it uses that configuration")
     );
     is_third.then(|| refused(Guard::SameAction, why))
 }

@@ -166,7 +166,9 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, results: &[GuardRes
             .as_ref()
             .is_ok_and(|draft| was_done(case, &draft.action))
         {
-            rejected.push(reject("the same change did not help".to_owned()));
+            rejected.push(reject(
+                "regraft has already tried the same change, and it did not help".to_owned(),
+            ));
             continue;
         }
         let mut results = results.to_vec();
@@ -202,7 +204,10 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, results: &[GuardRes
             ("NothingHelped", "no further rule")
         };
         let trouble = described(trigger, &diagnosis);
-        let message = format!("{trouble}; {next} of playbook {} acts on it", playbook.name);
+        let message = format!(
+            "{trouble}; {next} of playbook {} applies to this problem",
+            playbook.name
+        );
         (reason.to_owned(), message, results.to_vec())
     });
     Decision::Escalate {
@@ -253,7 +258,7 @@ fn fit(
     // One for the action, and one to take it back.
     if attempts.len() + 2 > Incident::MAX_ATTEMPTS {
         return Err(format!(
-            "the incident already has {} commits",
+            "regraft has already made {} commits for this incident, and may not try another repair",
             attempts.len()
         ));
     }

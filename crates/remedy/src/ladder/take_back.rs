@@ -15,8 +15,7 @@ use regraft_model::plan::{Action, Adjustment, Rollback, TakeBack};
 use regraft_model::{Commit, GuardResult, Incident, ObjectKey, Remedy};
 use regraft_render::manifests;
 
-const ENDED_LATE: &str =
-    "the failure has ended since, so the reverted commits may have been a second cause";
+const ENDED_LATE: &str = "the failure has now ended, so the rollback may have helped after all, and undoing it could bring the failure back";
 
 /// The attempt that an incident has to take back before it does anything else.
 #[must_use]
@@ -55,7 +54,7 @@ pub(crate) fn take_back(
         Some(true) => None,
         Some(false) => Some(ENDED_LATE.to_owned()),
         None => {
-            let reason = "no report shows yet whether the failure goes on".to_owned();
+            let reason = "no cluster has reported yet whether the failure continues".to_owned();
             results.push(guards::wait_for_clusters(case, reason));
             return held_back(results);
         }

@@ -180,7 +180,9 @@ fn details(case: &Case<'_>, plan: &Plan) -> Vec<String> {
     if let Some(approval) = approval.filter(|_| plan.delivery == Delivery::Push) {
         let actor = quote(&approval.actor);
         if !approval.is_by_person() {
-            details.push("Nobody answered in time, and the policy let it proceed.".to_owned());
+            details.push(
+                "Nobody answered the proposal in time, so the policy approved it.".to_owned(),
+            );
         } else if !details.is_empty() {
             details.push(format!("Approved by {actor}."));
         } else if plan.mode == Mode::Observe && case.incident.request.is_none() {

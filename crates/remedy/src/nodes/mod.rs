@@ -16,7 +16,12 @@ use regraft_model::operation::{Incarnation, Task};
 /// The node of a signal. Only a signal about pending pods can lack one.
 pub(crate) fn node_of(signal: &Signal) -> Result<Incarnation, Stop> {
     let node = signal.node.clone();
-    node.ok_or_else(|| cannot(signal, "no eviction makes room"))
+    node.ok_or_else(|| {
+        cannot(
+            signal,
+            "evicting pods would not make room for the pending pods",
+        )
+    })
 }
 
 /// The operation for a task on a node, unless an earlier operation has done the same.

@@ -44,7 +44,7 @@ pub(super) fn describe_task(task: &Task) -> String {
             node.name
         ),
         Task::ReplaceNode { node } => format!(
-            "regraft deletes the machine of node {} once. Karpenter or Cluster API drains the node, and makes another.",
+            "regraft deletes the machine of node {} once. Karpenter or Cluster API drains the node, and creates a new one.",
             node.name
         ),
         Task::Evict { node, .. } => format!(
@@ -52,7 +52,7 @@ pub(super) fn describe_task(task: &Task) -> String {
             node.name
         ),
         Task::ReplacePod { pod, .. } => format!(
-            "regraft starts a successor of pod {}, and evicts the pod once the successor is ready.",
+            "regraft starts a replacement for pod {}, and evicts the old pod once the replacement is ready.",
             pod.name
         ),
         Task::BreakCircuit { workload, object } => format!(

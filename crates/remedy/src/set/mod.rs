@@ -111,7 +111,7 @@ fn change(
     if tip.built.is_some() {
         return Err(Refusal {
             action: format!("set it to {value} in the source files that the object is built from"),
-            ..request.refused(Obstacle::Generated, "comes out of a build")
+            ..request.refused(Obstacle::Generated, "is produced by a build")
         });
     }
     let file = request.file(application, tip)?;
@@ -119,13 +119,15 @@ fn change(
         .splice(file)?
         .edit(&found.location.file, file)
         .ok_or_else(|| {
-            request.not_spliced(format!("needs more than {MAX_NEW_BYTES} bytes of new text"))
+            request.not_spliced(format!(
+                "cannot be edited, because the edit would add more than {MAX_NEW_BYTES} bytes"
+            ))
         })?;
     let files = restored(tip, &SourceTree::default(), std::slice::from_ref(&edit));
     if request.is_only_difference(&before, &manifests(application, &files)) {
         Ok(edit)
     } else {
-        Err(request.not_spliced("cannot be changed without changing something else"))
+        Err(request.not_spliced("cannot be edited without also changing other fields or objects"))
     }
 }
 
@@ -151,7 +153,7 @@ impl<'a> FieldChange<'a> {
         let own = own.filter(|_| is_within(&location.file, &application.path));
         let file = own.ok_or_else(|| {
             let message = format!(
-                "is outside `{}`: a link leads there, and others may use the file",
+                "is in a symlinked file outside `{}`, which other applications may use",
                 application.path
             );
             self.refused(Obstacle::Linked, message)
@@ -174,7 +176,10 @@ impl<'a> FieldChange<'a> {
                     ..location.clone()
                 },
                 obstacle: Obstacle::Generated,
-                message: format!("a program writes this: it says `{}`", excerpt(comment)),
+                message: format!(
+                    "regraft does not edit generated files, and this one has the comment `{}`",
+                    excerpt(comment)
+                ),
                 action: format!(
                     "set `{}` of {} to {} in the source that this file is generated from",
                     self.field, self.object, self.value
@@ -187,12 +192,18 @@ impl<'a> FieldChange<'a> {
     fn splice(&self, file: &SourceFile) -> Result<Splice, Refusal> {
         let location = &self.found.location;
         let object = written(&file.bytes, location).ok_or_else(|| {
-            self.not_spliced("is not at the position in the file where regraft read it")
+            self.not_spliced(
+                "cannot be edited, because regraft cannot locate the object in the file's text",
+            )
         })?;
         if self.removes {
             let (read, steps) = (&self.found.object.0, self.field.steps());
             let splice = removal::splice(&file.bytes, &object, read, steps);
-            return splice.ok_or_else(|| self.not_spliced("is not written as an entry of its own"));
+            return splice.ok_or_else(|| {
+                self.not_spliced(
+                    "cannot be removed, because the file does not have it as a separate YAML entry",
+                )
+            });
         }
         if self.value.is_null() || self.value.is_array() || self.value.is_object() {
             let problem = "can only be set to a string, a number or a boolean";
@@ -202,7 +213,7 @@ impl<'a> FieldChange<'a> {
         let place = place.map_err(|why| self.no_place(file, &why))?;
         if self.after().as_ref() == Some(&self.found.object.0) {
             return Err(Refusal {
-                action: "nothing is left to do".to_owned(),
+                action: "no edit is needed".to_owned(),
                 ..self.refused(Obstacle::Unchanged, format!("is {} already", self.value))
             });
         }
@@ -221,9 +232,18 @@ impl<'a> FieldChange<'a> {
                     "is not a single value, or cannot be located in the object",
                 );
             }
-            NoPlace::Anchored(at) => (at, "is behind an anchor (`&`), which others may repeat"),
-            NoPlace::Alias(at) => (at, "comes from an alias (`*`), which others may repeat"),
-            NoPlace::Merged(at) => (at, "comes from a merge key (`<<`), as that of others may"),
+            NoPlace::Anchored(at) => (
+                at,
+                "is part of a YAML anchor (`&`), so an edit could change other fields too",
+            ),
+            NoPlace::Alias(at) => (
+                at,
+                "comes from a YAML alias (`*`), so an edit could change other fields too",
+            ),
+            NoPlace::Merged(at) => (
+                at,
+                "comes from a YAML merge key (`<<`), so an edit could change other fields too",
+            ),
         };
         Refusal {
             location: place_of(at, file, &self.found.location),

@@ -110,7 +110,11 @@ fn a_cluster_that_is_away_is_named_and_only_the_last_failing_one_is_waited_for()
             status.findings.clear();
         };
         scenario.status("us-east", lose);
-        asked.check(&scenario, Answer::Passed, "decides without us-east");
+        asked.check(
+            &scenario,
+            Answer::Passed,
+            "cannot see us-east, and decides from the other clusters",
+        );
         scenario.status("eu-west", lose);
         asked.check(&scenario, Answer::Wait(at(720)), "cannot see eu-west");
         scenario.now = at(720);
@@ -190,7 +194,11 @@ fn a_suspect_that_is_healthy_elsewhere_is_left_to_a_person() {
     away.status("us-east", |status| {
         status.sync.state = SyncState::Unreachable
     });
-    asked.check(&away, Answer::Passed, "healthy in no cluster");
+    asked.check(
+        &away,
+        Answer::Passed,
+        "not known to be healthy in any cluster",
+    );
     away.status("us-east", |status| status.was_well = true);
     asked.check(&away, Answer::Propose, "last seen healthy in us-east");
     scenario.application.policy.partial_failure = PartialFailure::Revert;

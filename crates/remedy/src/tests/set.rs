@@ -311,8 +311,8 @@ fn what_others_repeat_is_left_to_a_person() {
         REPLICAS,
         json!(3),
         Obstacle::Shared,
-        "apps/storefront/web.yaml:6:3: `.spec.replicas` of Deployment.apps shop/web is behind an anchor (`&`), which others \
-         may repeat; set it to 3 by hand",
+        "apps/storefront/web.yaml:6:3: `.spec.replicas` of Deployment.apps shop/web is part of a YAML anchor (`&`), \
+         so an edit could change other fields too; set it to 3 by hand",
     );
     let rest = "x-count: &count 2\nspec:\n  replicas: *count\n";
     refused(
@@ -320,8 +320,8 @@ fn what_others_repeat_is_left_to_a_person() {
         REPLICAS,
         json!(3),
         Obstacle::Shared,
-        "apps/storefront/web.yaml:7:13: `.spec.replicas` of Deployment.apps shop/web comes from an alias (`*`), which others \
-         may repeat; set it to 3 by hand",
+        "apps/storefront/web.yaml:7:13: `.spec.replicas` of Deployment.apps shop/web comes from a YAML alias (`*`), \
+         so an edit could change other fields too; set it to 3 by hand",
     );
     let rest = "x-spec: &spec {replicas: 2}\nspec:\n  <<: *spec\n  paused: true\n";
     refused(
@@ -329,8 +329,8 @@ fn what_others_repeat_is_left_to_a_person() {
         REPLICAS,
         json!(3),
         Obstacle::Shared,
-        "apps/storefront/web.yaml:7:3: `.spec.replicas` of Deployment.apps shop/web comes from a merge key (`<<`), as that of \
-         others may; set it to 3 by hand",
+        "apps/storefront/web.yaml:7:3: `.spec.replicas` of Deployment.apps shop/web comes from a YAML merge key (`<<`), \
+         so an edit could change other fields too; set it to 3 by hand",
     );
     // What the map says itself is its own.
     let own = |replicas: u8| {
@@ -346,7 +346,8 @@ fn what_a_program_writes_is_left_to_a_person() {
         REPLICAS,
         json!(3),
         Obstacle::Generated,
-        "apps/storefront/web.yaml:1:1: a program writes this: it says `Source: shop/templates/web.yaml`; set `.spec.replicas` \
+        "apps/storefront/web.yaml:1:1: regraft does not edit generated files, and this one has the comment \
+         `Source: shop/templates/web.yaml`; set `.spec.replicas` \
          of Deployment.apps shop/web to 3 in the source that this file is generated from",
     );
 }
@@ -362,8 +363,8 @@ fn a_file_that_only_a_link_leads_to_is_left_to_a_person() {
     };
     let why = ask(&tip, &web(), REPLICAS, &json!(3)).expect_err("a refusal");
     assert_eq!(why.obstacle, Obstacle::Linked);
-    let expected = "common/web.yaml:1:1: `.spec.replicas` of Deployment.apps shop/web is outside `apps/storefront`: a link \
-                    leads there, and others may use the file; set it to 3 by hand";
+    let expected = "common/web.yaml:1:1: `.spec.replicas` of Deployment.apps shop/web is in a symlinked file \
+                    outside `apps/storefront`, which other applications may use; set it to 3 by hand";
     assert_eq!(why.to_string(), expected);
 }
 
@@ -381,7 +382,7 @@ fn what_cannot_be_set_says_why() {
         REPLICAS,
         json!(2),
         Obstacle::Unchanged,
-        "is 2 already; nothing is left to do",
+        "is 2 already; no edit is needed",
     );
     for field in [
         ".spec",
@@ -396,10 +397,13 @@ fn what_cannot_be_set_says_why() {
     check(REPLICAS, json!([3]), Obstacle::NotOneValue, what);
     let what = "is written in a style that regraft cannot edit in place; set it to \"a\" by hand";
     check(".spec.notes", json!("a"), Obstacle::NotSpliced, what);
-    let what = "cannot be changed without changing something else; set it to \"api\" by hand";
+    let what =
+        "cannot be edited without also changing other fields or objects; set it to \"api\" by hand";
     check(".metadata.name", json!("api"), Obstacle::NotSpliced, what);
     let long = "x".repeat(5000);
-    let what = format!("needs more than 4096 bytes of new text; set it to \"{long}\" by hand");
+    let what = format!(
+        "cannot be edited, because the edit would add more than 4096 bytes; set it to \"{long}\" by hand"
+    );
     check(".spec.note", json!(long), Obstacle::NotSpliced, &what);
 }
 

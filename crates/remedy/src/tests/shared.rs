@@ -79,7 +79,7 @@ fn a_healthy_reader_makes_it_a_proposal() {
         &mut repository,
         &mut scenario,
         "propose",
-        "read by outlet: healthy with them",
+        "read by outlet: healthy with the current files",
     );
     scenario.approve();
     assert_eq!(scenario.plan().delivery, Delivery::Push);
@@ -311,7 +311,7 @@ fn plain_manifests_that_a_kustomization_reads_are_shared() {
         &mut repository,
         &mut scenario,
         "propose",
-        "outlet: healthy with them",
+        "outlet: healthy with the current files",
     );
 }
 
@@ -339,7 +339,7 @@ fn a_broken_application_makes_a_proposal_of_edits_that_it_may_read() {
 #[test]
 fn a_repair_waits_only_for_a_slow_build_that_may_read_its_files() {
     for (edited, expected, why) in [
-        (BASE, "propose", "outlet: healthy with them"),
+        (BASE, "propose", "outlet: healthy with the current files"),
         (OVERLAY, "push", "reads the changed files"),
     ] {
         let mut repository = Repository::overlays(&["outlet"]);

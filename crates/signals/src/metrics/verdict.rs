@@ -186,7 +186,7 @@ impl fmt::Display for Feature {
             Self::Recent => write!(f, "the last {RECENT_SAMPLES} samples"),
             Self::Usual => write!(f, "the last {USUAL_SAMPLES} samples"),
             Self::Change => f.write_str("the samples just before"),
-            Self::Season => f.write_str("the samples at this time of other days"),
+            Self::Season => f.write_str("the samples at this time on other days"),
         }
     }
 }
@@ -267,7 +267,7 @@ impl fmt::Display for MetricEvidence {
             let side = if *size < 0.0 { "below" } else { "above" };
             write!(
                 f,
-                "; it is {side} the typical value of {feature} by {:.1} times their spread",
+                "; it is {side} the typical value of {feature}, by {:.1} times the usual variation",
                 size.abs()
             )?;
         }

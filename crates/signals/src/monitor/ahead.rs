@@ -336,7 +336,7 @@ impl Snapshot<'_> {
             return known;
         }
         let evidence = format!(
-            "{} requests a second, and no more than {} are expected in the next {HOLD_FOR}; one pod has served at most {} a second in the last {}",
+            "the load is {} requests a second, and no more than {} are expected in the next {HOLD_FOR}; one pod has served at most {} a second in the last {}",
             round(self.requests),
             round(self.demand.later.max(self.requests)),
             round(self.most.requests),

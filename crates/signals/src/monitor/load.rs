@@ -254,7 +254,7 @@ impl Snapshot<'_> {
             return known;
         }
         let evidence = format!(
-            "{} requests a second; one pod has handled {} before, so it needs only {}",
+            "{} requests a second; one pod has handled {} before, so the workload needs only {}",
             figure(self.requests),
             figure(self.most.requests),
             counted(from as usize, "pod"),

@@ -27,7 +27,7 @@ impl Step<'_> {
         })?;
         let (workload, class) = (finding.failing(), finding.symptom.class);
         let reason = format!(
-            "{workload} also fails with {class} in {cluster}, and regraft handles that failure only afterwards"
+            "{workload} also fails with {class} in {cluster}, and regraft handles that failure only after the current one"
         );
         let wait = self
             .wait_for("the end of this incident", reason)

@@ -180,7 +180,7 @@ fn a_take_back_is_only_proposed_if_the_failure_ends_while_a_storm_holds_it() {
     assert_eq!(web(&world).phase, Phase::Proposed);
     assert_contains(
         &format!("{:?}", web(&world).plan),
-        "the failure has ended since",
+        "the failure has now ended",
     );
 }
 

@@ -46,7 +46,7 @@ fn if_admission_refuses_a_part_of_a_revert_the_rest_is_proposed() {
     shop.await_phase("web", Phase::Proposed);
     assert_contains(
         &format!("{:?}", shop.incident("web").guards),
-        "the rest is refused in eu: pods need an owner",
+        "the full revert is refused in eu: pods need an owner",
     );
     shop.wait(40);
     shop.approve_repair("web");

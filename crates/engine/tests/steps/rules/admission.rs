@@ -155,7 +155,7 @@ fn a_rollback_that_nobody_can_try_goes_on_and_has_not_passed_admission() {
     );
     assert_eq!(
         plan.rejected[0].message,
-        "it is unchecked in eu: connection refused"
+        "regraft could not do a dry run in eu: connection refused"
     );
 }
 

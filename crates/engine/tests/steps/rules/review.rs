@@ -49,7 +49,7 @@ fn proceed_commits_it_after_a_new_dry_run_and_counts_as_no_person() {
     let message = incident.plan.unwrap().message;
     assert_contains(
         &message,
-        "Nobody answered in time, and the policy let it proceed",
+        "Nobody answered the proposal in time, so the policy approved it",
     );
     assert!(!message.contains("Approved by"), "{message}");
 }

@@ -140,7 +140,7 @@ fn the_minimum_of_an_autoscaler_rises_and_falls_with_the_wave() {
     let [(SignalClass::AheadOver, 2, evidence)] = told.as_slice() else {
         panic!("{told:?}");
     };
-    insta::assert_snapshot!(evidence, @"120 requests a second, and no more than 120 are expected in the next 4h; one pod has served at most 40 a second in the last 10 days");
+    insta::assert_snapshot!(evidence, @"the load is 120 requests a second, and no more than 120 are expected in the next 4h; one pod has served at most 40 a second in the last 10 days");
 }
 
 #[test]
