@@ -160,7 +160,7 @@ impl Agent {
         let ended = tokio::select! {
             ended = self.relay.serve(stream, greeted) => ended,
             Some(()) = ungreeted => Err("it did not complete the handshake".to_owned()),
-            () = distrusted => Err("reloaded the CA certificate".to_owned()),
+            () = distrusted => Err("the agent reloaded its CA certificate".to_owned()),
         };
         lines.send_modify(|it| {
             it.taken.retain(|id| *id != member);
@@ -174,8 +174,7 @@ impl Agent {
             return Dialled::Served;
         }
         Dialled::Failed(format!(
-            "member {member} rejects the agent ({reason}); connect to its `listen.agents` address with a certificate from \
-             its CA, and add `{{name: {}, agent: true}}` to its `clusters`",
+            "member {member} rejects the agent ({reason}); check that --address is the member's `listen.agents`, that the members' CA signed the agent's certificate, and that `clusters` in the member's regraft.yaml has `{{name: {}, agent: true}}`",
             tls.cluster()
         ))
     }

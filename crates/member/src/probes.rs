@@ -52,7 +52,9 @@ pub fn send(receiver: &Receiver, trio: &str, subject: &Subject) -> Result<(), Er
         (message.change.turn, message.change.status) = (Turn::Resolved, Status::Resolved);
         message.at = clock::now();
         receiver.channel.send(&message).map_err(|error| Error {
-            cause: format!("the test alert fired, but was not resolved: {error}"),
+            cause: format!(
+                "regraft sent the test alert, but could not resolve it afterwards: {error}"
+            ),
             ..error
         })?;
     }

@@ -224,8 +224,8 @@ fn log_news(news: &News) {
         News::Frozen(repository, why) => tracing::warn!(
             %repository,
             %why,
-            next = format!("look at the branch's history, then `regraft resume --repository {repository}`"),
-            "healing is frozen"
+            next = format!("review the branch's history, then run `regraft resume --repository {repository}`"),
+            "repairs are paused in this repository, because the history of its branch was rewritten"
         ),
         News::Problem(repository, problem) => {
             let (at, reason, next) = (&problem.location, &problem.reason, &problem.action);
@@ -239,7 +239,7 @@ fn log_news(news: &News) {
             }
         }
         News::MoreProblems(repository, count) => {
-            tracing::warn!(%repository, count, next = "see them all with `regraft status`", "Git has more problems");
+            tracing::warn!(%repository, count, next = "see them all with `regraft status`", "the files in Git have more problems than this log shows");
         }
         News::NoProblems(repository) => {
             tracing::info!(%repository, "the problems in Git are fixed");
@@ -301,7 +301,7 @@ fn log_incident(incident: &Incident) {
             tracing::info!(incident = %id, %application, %by, action, restores, files, %waits_for, "repair is planned");
         }
         Phase::Locked => {
-            tracing::info!(incident = %id, %application, %by, fence, %waits_for, "repair holds its lock");
+            tracing::info!(incident = %id, %application, %by, fence, %waits_for, "repair has acquired its lock, and will be committed next");
         }
         Phase::Committed => {
             let revision = incident.committed.as_ref().map(Revision::short);

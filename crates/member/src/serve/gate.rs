@@ -80,7 +80,7 @@ impl Gate {
         match standing.incident {
             Some(incident) if incident.phase == Phase::Locked => Ok(()),
             Some(incident) => Err(format!(
-                "{id} is {}, and has nothing to commit",
+                "incident {id} is in the {} phase, so it has nothing to commit",
                 incident.phase
             )),
             None => Err(format!("there is no incident {id}")),

@@ -552,7 +552,9 @@ impl Worker {
             (Fetched::Head { revision }, None) => Ok((revision, None)),
             // Only a known head can be unchanged.
             (Fetched::Unchanged, None) => Err(Error::Request {
-                problem: "the fetch reported no change, but there is no earlier head".to_owned(),
+                problem:
+                    "the fetch reported no change, but regraft has not read this branch before"
+                        .to_owned(),
             }),
         }
     }

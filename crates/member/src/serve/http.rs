@@ -65,7 +65,7 @@ pub(super) async fn serve_waiting(
         axum::serve(TcpListener::from_std(same.into())?, router).await
     };
     if let Err(error) = serving.await {
-        tracing::warn!(%error, "this member does not answer probes until it has started");
+        tracing::warn!(%error, "cannot answer health probes while this member is starting");
     }
     std::future::pending().await
 }
@@ -102,13 +102,13 @@ async fn readyz(State(member): State<Arc<Member>>) -> (StatusCode, Json<Value>) 
     let connecting = in_state(ConnectionState::Unknown);
     let mut waits_for = Vec::new();
     if !status.recovered {
-        waits_for.push("the state to be recovered".to_owned());
+        waits_for.push("this member to recover its replicated state".to_owned());
     }
     if status.leader.is_none() {
         waits_for.push("a leader".to_owned());
     }
     if !fresh {
-        waits_for.push("a quorum to confirm that its state is up to date".to_owned());
+        waits_for.push("a quorum to confirm that this member's state is up to date".to_owned());
     }
     // A rollout or a drain that went on now would take one of the two other votes away.
     let is_of_seat = |id: &&u64| seat_of(**id) == seat_of(status.node_id);

@@ -528,7 +528,7 @@ impl Reader {
         let url = if url.is_empty() { &service.url } else { url };
         if !service.is_at(url) {
             return Err(format!(
-                "regraft sends the credentials `{credentials}` only to {}, but the Cluster specifies {url}; correct one of the two",
+                "regraft sends the credentials `{credentials}` only to {}, but the Cluster specifies {url}; correct one of the two URLs",
                 service.url
             ));
         }

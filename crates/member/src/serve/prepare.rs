@@ -29,7 +29,7 @@ pub(super) async fn prepare(
     empty: EmptyFolder,
     listener: &TcpListener,
 ) -> Result<Prepared, Failure> {
-    let (reason, shown) = watch::channel("its start".to_owned());
+    let (reason, shown) = watch::channel("its startup to finish".to_owned());
     let waits_for = |now: &str| {
         if reason.send_replace(now.to_owned()) != now {
             tracing::info!("this member is waiting for {now}");

@@ -39,7 +39,7 @@ impl Recorder {
             }
         });
         if let Err(error) = started {
-            tracing::warn!(%error, "cannot start the thread that records decisions, so `regraft replay` will find none");
+            tracing::warn!(%error, "cannot start the thread that records decisions, so `regraft replay` will have nothing to replay");
         }
         Self(sender)
     }
@@ -82,7 +82,10 @@ fn path(folder: &Path, incident: &IncidentId, decision: &str) -> PathBuf {
 fn write(folder: &Path, record: &Record) -> io::Result<()> {
     let bytes = serde_json::to_vec(record)?;
     if bytes.len() as u64 > RECORD_BYTES_MAX {
-        let why = format!("it has {} bytes, more than {RECORD_BYTES_MAX}", bytes.len());
+        let why = format!(
+            "the record has {} bytes, and the limit is {RECORD_BYTES_MAX}",
+            bytes.len()
+        );
         return Err(io::Error::other(why));
     }
     std::fs::create_dir_all(folder)?;

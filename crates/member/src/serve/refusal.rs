@@ -52,7 +52,7 @@ pub(super) fn not_started(error: &Error) -> Failure {
         Error::NewerDisk { .. } => (
             Exit::Halted,
             "NewerData",
-            "start the version that last ran on this folder, or a newer one; to downgrade, restore a backup that this version made",
+            "start the version of regraft that last ran on this folder, or a newer one; to downgrade, restore a backup that the older version made",
         ),
         Error::Halted { .. } | Error::DamagedDatabase { .. } => {
             (Exit::Halted, "Halted", AFTER_HALT)

@@ -174,7 +174,7 @@ pub(crate) async fn bind(address: SocketAddr, field: &str) -> Result<TcpListener
             "CannotListen",
             format!("cannot listen on {address}: {error}"),
             format!(
-                "stop the process that listens there, which may be this member, or change `{field}`"
+                "stop the process that listens there (this member may already be running), or change `{field}`"
             ),
         )
     })
@@ -381,8 +381,8 @@ async fn wait(
             Err(Failure::new(Exit::Halted, "Halted", reason, AFTER_HALT))
         }
         () = ended.cancelled() => {
-            let next = "please report this with the log; the member may be started again";
-            tracing::error!(target: PAGE, next, "the engine ended");
+            let next = "please report this with the log; you can start the member again";
+            tracing::error!(target: PAGE, next, "the engine stopped because of a bug");
             Err(Failure::new(Exit::Halted, "EngineEnded", "the engine stopped because of a bug", next))
         }
     }
@@ -445,7 +445,7 @@ fn random() -> Result<String, Failure> {
                 Exit::Failed,
                 "NoRandomness",
                 format!("{error:?}"),
-                "the operating system gives no random bytes",
+                "check that the operating system's random number generator is available",
             )
         })?;
     Ok(HEXLOWER.encode(&bytes))

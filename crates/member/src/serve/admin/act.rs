@@ -358,8 +358,7 @@ pub(super) async fn forget_cluster(
         ));
     }
     let message = format!(
-        "regraft has forgotten {cluster}. It will accept the next cluster that answers under that name, and stops cleaning up \
-         applications that were removed from the old one"
+        "regraft has forgotten {cluster}. It will accept the next cluster that it reaches under that name. It will not clean up removed applications in the old cluster"
     );
     propose(member, &actor, &Command::ForgetCluster { cluster }, message).await
 }
@@ -386,7 +385,7 @@ pub(super) async fn take_over(
     {
         return Err(Refusal::not_found(
             format!("no application is blocked by an installation with the id `{installation}`"),
-            "run `regraft get applications`; the message of a blocked application has the id to use",
+            "run `regraft get applications`; a blocked application's message shows the id of the installation that blocks it",
         ));
     }
     require(member, Feature::TakeOver)?;

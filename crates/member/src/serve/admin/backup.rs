@@ -13,7 +13,7 @@ pub(super) async fn backup(member: &Member, actor: &str) -> Result<Parts, Refusa
     // Waits out an election. The backup itself reports a lost quorum.
     let _ = super::read::barrier(member).await;
     let parts = member.replica.backup().await?;
-    tracing::info!(actor, "a backup is taken");
+    tracing::info!(actor, "started a backup");
     let parts = parts.map(|part| match part {
         Ok(data) => Ok(wire::BackupPart { data }),
         Err(error) => Err(Refusal::failed(format!("the backup was interrupted: {error}")).into()),

@@ -167,7 +167,9 @@ impl Visible {
             )
             .await;
             found
-                .unwrap_or_else(|_| Err("regraft is reading the commits".to_owned()))
+                .unwrap_or_else(
+                    |_| Err("regraft is still looking for the commit in Git".to_owned()),
+                )
                 .unwrap_or_else(Awaited::Unknown)
         };
         Ok(query.answer(&awaited, &releases))
@@ -194,7 +196,7 @@ impl Visible {
             (true, false) if query.version.contains(':') => Ok(()),
             // Another image may already run with that tag.
             (true, false) => Err(Refusal::invalid(
-                "the version lacks the name of an image or chart",
+                "the version does not include the name of an image or chart",
                 "write it as NAME:TAG, such as web:1.4.2",
             )),
             (false, true) if is_id => Ok(()),

@@ -58,7 +58,7 @@ pub(super) fn permit(
             let incident = view.incidents.get(&id.into());
             (
                 incident.is_some_and(|incident| rights.has_say_in(&view, incident)),
-                format!("every cluster of the application of `{id}`"),
+                format!("every cluster of the application that incident `{id}` belongs to"),
             )
         }
     };
@@ -88,7 +88,7 @@ pub(super) fn within_rights<'a>(
         .is_err()
     {
         return Err(Refusal::forbidden(
-            "a team can approve a commit only once all members are upgraded".to_owned(),
+            "a user with only a team's role cannot approve a commit until all regraft members are upgraded".to_owned(),
             "finish the upgrade, or ask an operator of the whole fleet",
         ));
     }

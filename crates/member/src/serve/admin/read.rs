@@ -208,7 +208,7 @@ pub(super) async fn application<'a>(
         [application] => Ok(application),
         [one, other, ..] => Err(Refusal::ambiguous(
             format!(
-                "{name} is configured in the repositories {} and {}, so regraft applies neither",
+                "{name} is configured in the repositories {} and {}, so regraft applies neither Application",
                 one.repository, other.repository
             ),
             "rename one of the two Applications",

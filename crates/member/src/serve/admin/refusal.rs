@@ -12,7 +12,7 @@ use regraft_wire::admin::v1 as wire;
 use tonic::{Code, Status};
 
 /// An election takes a second; what lasts is a lost quorum.
-const NO_LEADER_ACTION: &str = "try again in a second. If the error persists, the members have lost their quorum: find the missing ones with `regraft get members --stale`, and start them";
+const NO_LEADER_ACTION: &str = "try again in a second. If the error persists, the members have lost their quorum: find the missing members with `regraft get members --stale`, and start them";
 const AFTER_HALT_ACTION: &str = "use another member, and check this member's log";
 
 /// A question that is not answered.
@@ -162,7 +162,9 @@ impl From<BarrierError> for Refusal {
                 Code::Unavailable,
                 "NoLeader",
                 error.to_string(),
-                format!("{NO_LEADER_ACTION}; `--stale` shows this member's own data"),
+                format!(
+                    "{NO_LEADER_ACTION}; `--stale` shows this member's own data, which may be out of date"
+                ),
             ),
             BarrierError::Halted { .. } => Self::new(
                 Code::Unavailable,

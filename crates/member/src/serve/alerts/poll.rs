@@ -50,10 +50,12 @@ fn log(access: &AlertmanagerAccess, before: &Reach, result: &Result<Answer, Stri
                 alertmanager,
                 error,
                 when_unreachable,
-                "silences cannot be read"
+                "Alertmanager's silences cannot be read"
             );
         }
-        (Reach::Failed(_), Ok(_)) => tracing::info!(alertmanager, "silences can be read again"),
+        (Reach::Failed(_), Ok(_)) => {
+            tracing::info!(alertmanager, "Alertmanager's silences can be read again");
+        }
         (_, Ok(_)) => {}
     }
 }

@@ -50,7 +50,9 @@ Err(error) => tracing::warn!(cluster = %cluster.name(), object, error, "cannot a
                 let pod = format!("{}/{}", stuck.namespace, stuck.name);
                 match cluster.delete_pod(&stuck).await {
                     Ok(()) => tracing::info!(pod, "deleted a pod that blocked a revert"),
-                    Err(error) => tracing::warn!(pod, error, "a pod still blocks a revert"),
+                    Err(error) => {
+                        tracing::warn!(pod, error, "cannot delete a pod that blocks a revert");
+                    }
                 }
             }
         });

@@ -224,14 +224,14 @@ impl Entry {
         };
         let incident = &self.incident.id;
         if tending.record.number != self.tending.record.number {
-            tracing::info!(%incident, url = tending.record.url, "the proposal has a pull request");
+            tracing::info!(%incident, url = tending.record.url, "the proposed repair has a pull request");
         }
         self.tending = tending;
         match progress {
             Progress::More => self.case = Some(case),
             Progress::Warning(error) => {
                 let next = "check `forge.labels`, `forge.reviewers` and CODEOWNERS, and who may see the project; on GitHub, a new label needs `issues: write`, and a team reviewer needs `members: read`";
-                tracing::warn!(%incident, error, next, "the pull request lacks a label or a reviewer");
+                tracing::warn!(%incident, error, next, "cannot add a label or a reviewer to the pull request");
                 self.case = Some(case);
             }
             Progress::Fetch => self.fetch(link).await,
@@ -301,7 +301,7 @@ impl Entry {
         }
         let merge = if link.repository.trust.verify.is_some() {
             // An untrusted merge commit would stop every deployment from the branch.
-            Merge::Refused("`verify` requires a trusted signature on the merge".to_owned())
+            Merge::Refused("the repository's `verify` setting requires a trusted signature on the merge commit".to_owned())
         } else {
             link.call(Work::Proposals, move |forge| {
                 forge.merge(number, base.as_str(), &commit)

@@ -12,7 +12,7 @@ use regraft_repo::Credentials;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-const TEXT: &str = "`regraft doctor` tries whether it may push. It deletes this branch at once.\n";
+const TEXT: &str = "`regraft doctor` pushed this commit to test its write access. It deletes this branch right after the test.\n";
 
 impl Git {
     /// Lists the remote's branches now, because only the leader polls. The error has the cause and the next action.

@@ -24,7 +24,7 @@ series! {
         silenced: Family<ByApplication, Gauge> => "application_silenced",
             "1 for an application that regraft would not repair now because of a silence";
         open: Family<ByIncident, Gauge> => "application_incident",
-            "1 for an open incident, with the first guard that makes it wait";
+            "1 for each open incident; the `guard` label is the first safety check that delays its repair";
     }
 }
 

@@ -18,27 +18,27 @@ type Figure = (&'static str, &'static str, fn(&Tally) -> Option<f64>);
 const FIGURES: [Figure; 8] = [
     (
         "score_incidents",
-        "Ended incidents that the state keeps, by their last action",
+        "Ended incidents that regraft still stores, by their last repair action",
         |it| Some(it.incidents.into()),
     ),
     (
         "score_right_actions",
-        "Repair plans of those incidents that helped, or would have helped",
+        "Repair plans that helped, or would have helped, in the ended incidents that regraft still stores",
         |it| Some(it.right.into()),
     ),
     (
         "score_false_actions",
-        "Plans that did not help, were vetoed or were not needed",
+        "Repair plans that did not help, were vetoed or were not needed",
         |it| Some(it.false_actions.into()),
     ),
     (
         "score_unknown_actions",
-        "Plans whose result is unknown",
+        "Repair plans whose result is unknown",
         |it| Some(it.unknown.into()),
     ),
     (
         "score_precision_ratio",
-        "Share of correct plans among those with a known result",
+        "Share of correct repair plans among those with a known result",
         |it| it.precision.map(f64::from),
     ),
     (
@@ -81,7 +81,7 @@ impl ScoreSeries {
         }
         registry.register(
             "score_since_timestamp_seconds",
-            "Unix time before which ended incidents are missing from the score; 0 if none are missing",
+            "Unix time from which the score is complete, because regraft has discarded older incidents; 0 if it has discarded none",
             self.since_seconds.clone(),
         );
     }

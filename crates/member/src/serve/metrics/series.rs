@@ -36,11 +36,11 @@ series! {
         prevented: Family<ByInvariant, Counter> => "invariant_prevented",
             "Times a guard blocked an action that would have violated an invariant";
         effects: Family<ByKind, Counter> => "effects",
-            "Effects that the engine requested";
+            "Actions that regraft's decision engine requested, such as an apply or a commit";
         proposals: Family<ByResult, Counter> => "proposals",
-            "Commands proposed to the replicated state";
+            "Writes that this member submitted to the Raft log";
         applies: Family<ByClusterAndResult, Counter> => "applies",
-            "Applies of an application in a cluster, including those that wrote nothing";
+            "Times regraft applied an application to a cluster, even if no object changed";
         git: Family<ByGit, Counter> => "git_operations",
             "Operations on repositories";
         forge_failures: Family<ByForge, Counter> => "forge_failures",
@@ -52,7 +52,7 @@ series! {
         api_writes: Family<ByCluster, Counter> => "api_writes",
             "Requests to API servers that may have changed something";
         mirror_requests: Family<ByClusterAndResult, Counter> => "mirror_requests",
-            "Successful writes and failed requests for the read-only status resources";
+            "Successful writes and failed requests when regraft updates its status resources in a cluster";
         objects: Family<ByClusterAndResult, Counter> => "objects",
             "Objects written, found unchanged or pruned";
         cluster_losses: Family<ByCluster, Counter> => "cluster_losses",
@@ -68,11 +68,11 @@ series! {
         unresolved: Family<ByApplicationAndState, Gauge> => "incidents_unresolved",
             "Ended incidents whose service is still failing, or is not known to be healthy";
         sync_status: Family<ByApplicationAndStatus, Gauge> => "application_sync_status",
-            "1 for the sync status of an application in a cluster";
+            "1 for the current sync status of an application in a cluster";
         health_status: Family<ByApplicationAndStatus, Gauge> => "application_health_status",
-            "1 for the health that an application has in a cluster";
+            "1 for the current health status of an application in a cluster";
         application_info: Family<ByApplicationAndRevision, Gauge> => "application_info",
-            "Always 1: the revision that is applied, empty before the first";
+            "Always 1; the `revision` label is the applied revision, and is empty before the first apply";
         incidents: Family<ByPhase, Gauge> => "incidents",
             "Incidents by phase and outcome";
         leader: Gauge => "raft_leader",

@@ -49,7 +49,9 @@ pub(super) fn router(member: &Arc<Member>, stop: &CancellationToken) -> Router {
     let settings = settings(member);
     let url = member.config.dashboard.address(member.config.http);
     match settings.is_open_on_loopback() {
-        true => tracing::info!(%url, "the dashboard is open to viewers on this machine"),
+        true => {
+            tracing::info!(%url, "anyone on this machine can view the dashboard without signing in");
+        }
         false => tracing::info!(%url, "the dashboard requires sign-in"),
     }
     let dashboard = Dashboard {

@@ -70,7 +70,9 @@ impl Store for Member {
                 return Ok(None);
             };
             if beat(self).stale && !reaches_majority(self).await {
-                return Err(unwritten("this member cannot reach a majority"));
+                return Err(unwritten(
+                    "this member cannot reach a majority of the members",
+                ));
             }
             match memos::delete(self, &key, kept.revision).await {
                 Ok(()) => Ok(Some(kept.value)),

@@ -105,7 +105,7 @@ pub(super) async fn serve(member: Arc<Member>, listener: TcpListener, stop: Canc
         .add_routes(Routes::from(router))
         .serve_with_incoming_shutdown(Box::pin(connections), stop.cancelled_owned());
     if let Err(error) = serving.await {
-        tracing::error!(%error, "the listener for webhooks ended");
+        tracing::error!(%error, "the webhook listener has stopped");
     }
 }
 
@@ -123,7 +123,7 @@ async fn call(
         return refusal;
     }
     match admin::leader::hasten_fetch(&webhooks.member, &repository).await {
-        Ok(()) => (StatusCode::ACCEPTED, "regraft fetches now\n"),
+        Ok(()) => (StatusCode::ACCEPTED, "regraft is fetching the repository\n"),
         Err(error) => {
             tracing::warn!(repository, error, "a webhook did not reach the leader");
             let text = "the leader cannot be reached; the next poll will see the push\n";
@@ -143,7 +143,7 @@ impl Webhook {
             tracing::warn!(
                 error = failure::chain(&error),
                 next = error.next_action(),
-                "a webhook cannot be checked"
+                "cannot read the secret that verifies a webhook"
             );
             (
                 StatusCode::SERVICE_UNAVAILABLE,
@@ -152,7 +152,12 @@ impl Webhook {
         })?;
         let mut proof = Proof::begin(headers, secret.expose_secret()).ok_or(UNSIGNED)?;
         let read = tokio::time::timeout(PATIENCE, read(body, &mut proof)).await;
-        read.map_err(|_| (StatusCode::REQUEST_TIMEOUT, "the body took too long\n"))??;
+        read.map_err(|_| {
+            (
+                StatusCode::REQUEST_TIMEOUT,
+                "reading the request body timed out\n",
+            )
+        })??;
         proof.holds().then_some(()).ok_or(UNSIGNED)
     }
 }
@@ -160,7 +165,8 @@ impl Webhook {
 async fn read(body: Body, proof: &mut Proof) -> Result<(), Answer> {
     let (mut parts, mut size) = (body.into_data_stream(), 0);
     while let Some(part) = parts.next().await {
-        let part = part.map_err(|_| (StatusCode::BAD_REQUEST, "the body is cut off\n"))?;
+        let part =
+            part.map_err(|_| (StatusCode::BAD_REQUEST, "the request body is incomplete\n"))?;
         size += part.len();
         if size > BODY_BYTES_MAX {
             let text = "the body is too large; the next poll will see the push\n";

@@ -50,12 +50,7 @@ const TO_WATCH: [Right; 6] = [
 ];
 const TO_DEPLOY: [Right; 2] = [
     ("patch", "deployments.apps", Warning, "apply a repair"),
-    (
-        "delete",
-        "pods",
-        Warning,
-        "replace the pods that a repair leaves behind",
-    ),
+    ("delete", "pods", Warning, "replace old pods after a repair"),
 ];
 
 pub(super) async fn connections(member: &Member, view: &View) -> Vec<Check> {
@@ -116,7 +111,8 @@ fn is_stuck(sync: &SyncStatus) -> bool {
 fn of_cluster(row: &ClusterDocument) -> Vec<Check> {
     let name = &row.name;
     if row.applications == 0 && row.connection != ConnectionState::Lost {
-        let next = "add it to an Application, or remove it from `clusters`";
+        let next =
+            "add the cluster to an Application, or remove it from `clusters` in regraft.yaml";
         return vec![Check::problem(
             Warning,
             ("cluster", name),
@@ -134,10 +130,10 @@ fn of_cluster(row: &ClusterDocument) -> Vec<Check> {
             Failed,
             ("cluster", name),
             message,
-            "check its kubeconfig or its agent, and any proxy on the way",
+            "check its kubeconfig or its agent, and any proxy between regraft and the cluster",
         )];
     }
-    let without = "regraft cannot detect failing requests or load";
+    let without = "regraft cannot detect failing requests or load surges";
     let next = "see docs/integrate/metrics.md";
     let metrics = match &row.metrics {
         Some(metrics) if metrics.message.is_empty() && metrics.at.is_some() => {
@@ -244,7 +240,12 @@ fn needed(
         let rights = TO_WATCH.iter().chain(TO_DEPLOY.iter().filter(|_| writes));
         needed.extend(rights.map(|right| (application.namespace.clone(), *right)));
         if application.deployer.is_some() && allowed.contains(&Allowed::DeletePod) {
-            let right = ("delete", "pods", Failed, "unblock a StatefulSet's revert");
+            let right = (
+                "delete",
+                "pods",
+                Failed,
+                "delete a stuck pod that blocks the revert of a StatefulSet",
+            );
             needed.insert((application.namespace.clone(), right));
         }
         if let Some(deployer) = application
@@ -267,7 +268,7 @@ fn needed(
                     } else {
                         Failed
                     },
-                    "do what `alongside.allow` allows",
+                    "make Flux or Argo CD pick up a repair (`alongside.allow`)",
                 ),
             ));
         }

@@ -91,12 +91,12 @@ pub(super) async fn registries(member: &Member) -> Vec<Check> {
                 Ok(Ok(Ok(()))) => Check::ok(
                     "source",
                     &url,
-                    format!("regraft can download from it, for {users}"),
+                    format!("regraft can download from this source, which it needs for {users}"),
                 ),
                 Ok(Ok(Err(problem))) if problem.reason == NOT_ALLOWED => Check::problem(
                     CheckResult::Warning,
                     ("source", &url),
-                    format!("regraft may not download from it, so it cannot build {users}"),
+                    format!("regraft is not allowed to download from this source, so it cannot build {users}"),
                     problem.action,
                 ),
                 Ok(Ok(Err(problem))) => failed(problem.message),

@@ -58,7 +58,7 @@ pub(super) async fn all(member: &Arc<Member>, view: &View, may_write: bool) -> V
             Warning,
             ("git", "others"),
             message,
-            "`regraft get repositories` shows whether regraft reads them",
+            "`regraft get repositories` shows whether regraft can read them",
         ));
     }
     checks.extend(of_receivers);
@@ -122,7 +122,7 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
                 "regraft reads {}, and pushed and deleted a scratch branch{}",
                 head.branch,
                 if config.url.starts_with("file://") {
-                    "; its pushes to a local folder run no hooks"
+                    "; Git hooks do not run when regraft pushes to a local folder"
                 } else {
                     ""
                 }
@@ -158,7 +158,7 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
                 Warning,
                 ("forge", name),
                 "regraft pushes proposals as branches, but opens no pull requests",
-                "add `forge: {kind: ...}`",
+                "add `forge: {kind: ...}` to the repository in regraft.yaml",
             )
         }),
     });
@@ -182,22 +182,22 @@ fn protection(config: &regraft_config::Repository, severity: CheckResult) -> Opt
         Ok(rules) if rules.requires_signatures && config.trust.sign.is_none() => (
             severity,
             format!("{branch} accepts only signed commits, and regraft has no signing key"),
-            "set `sign` and `author` to a machine user's key and mail; Git hosts do not sign pushed commits, not even for a GitHub App",
+            "set `sign` and `author` to a machine user's signing key and email address; Git hosts do not sign pushed commits, not even for a GitHub App",
         ),
         Ok(rules) if !rules.restricts_pushes => return None,
         Ok(rules) if rules.restricts_merges || config.trust.verify.is_some() => (
             Warning,
             format!(
-                "{branch} is protected: if it rejects a repair, somebody must merge the pull request, even after `regraft approve`"
+                "{branch} is protected: if the Git host rejects regraft's push, somebody must merge the pull request, even after `regraft approve`"
             ),
-            "let regraft's user push to it, or make sure that the person on call may review and merge",
+            "let regraft's user push to the branch, or make sure that the person on call may review and merge",
         ),
         Ok(_) => (
             Warning,
             format!(
-                "{branch} is protected: if it rejects a repair, the repair waits for approval, and regraft then tries to merge it"
+                "{branch} is protected: if the Git host rejects regraft's push, the repair waits for approval, and regraft then tries to merge its pull request"
             ),
-            "for automatic repairs, let regraft's user push to it",
+            "for automatic repairs, let regraft's user push to the branch",
         ),
     };
     Some(Check::problem(

@@ -161,7 +161,7 @@ impl Examined {
         if pins != lock(&base.snapshot.revision)? {
             self.skip(
                 application,
-                "its lock file changes, and regraft downloads nothing for a pull request",
+                "the pull request changes its lock file, and regraft downloads nothing for a pull request",
             );
             return Ok(());
         }
@@ -255,7 +255,10 @@ impl Examined {
                     && !before.versions.iter().any(|old| old.is_related(new))
             }) =>
             {
-                self.skip(application, "its chart changes")
+                self.skip(
+                    application,
+                    "the pull request switches it to a different chart",
+                )
             }
             None => self.note_effect(Some((application, &old)), Some((application, &new))),
         }

@@ -159,7 +159,9 @@ fn an_unreviewed_branch_gets_no_download_and_sends_no_secret() {
             (LOCK, "# Another pin\n"),
             ("base/map.yaml", &MAP.replace("a: b", "a: c"))
         ]),
-        ["shop: its lock file changes, and regraft downloads nothing for a pull request"]
+        [
+            "shop: the pull request changes its lock file, and regraft downloads nothing for a pull request"
+        ]
     );
     assert_eq!(
         check(&[("cart/map.yaml", &MAP.replace("a: b", "a: c"))]),
