@@ -154,7 +154,8 @@ pub fn clusters(
                 connection: standing.state,
                 message: match (standing.state, changed.get(name)) {
                     (ConnectionState::Unknown, _) => {
-                        "this member is still connecting, or is not assigned any application in this cluster".to_owned()
+                        "this member is still connecting, or manages no application in this cluster"
+                            .to_owned()
                     }
                     (ConnectionState::Ready, Some(message)) => (*message).clone(),
                     _ => standing.message,

@@ -114,7 +114,7 @@ impl Coverage {
                 (
                     Push,
                     Propose,
-                    format!("commit all its values to Git: {how}"),
+                    format!("commit all its values to Git, because regraft's build differs from the live objects: {how}"),
                 )
             }),
             limit(

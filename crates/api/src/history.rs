@@ -238,11 +238,11 @@ pub(crate) fn explanation(release: &Release) -> String {
         (Some(blame), _) => format!("{} (incident {})", blame.symptom, blame.incident),
         (_, ReleaseVerdict::Good) => match successes(&busiest) {
             Some(share) => format!("{share} requests succeeded"),
-            None => "the requests of its callers succeeded".to_owned(),
+            None => "the requests to the services that call it succeeded".to_owned(),
         },
         (_, ReleaseVerdict::TooLittleTraffic) => match busiest.requests {
             Some(requests) => format!(
-                "the release stayed healthy, but had too little traffic to tell (requests: {requests})"
+                "the release stayed healthy, but had too little traffic to tell whether it is good (requests: {requests})"
             ),
             None => {
                 "the release stayed healthy, but regraft has no request metrics for it".to_owned()

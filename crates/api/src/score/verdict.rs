@@ -226,10 +226,10 @@ fn obstacle(incident: &Incident) -> Option<&'static str> {
     let outcome = incident.outcome.as_ref()?.kind;
     match (objection, outcome) {
         _ if incident.plan.is_none() && outcome == OutcomeKind::Recovered => {
-            Some("the symptom passed by itself")
+            Some("the symptom went away by itself")
         }
         _ if incident.plan.is_none() && outcome == OutcomeKind::Superseded => {
-            Some("a person was quicker")
+            Some("a person acted before regraft did")
         }
         (Some(result), _) => Some(in_words(result.guard)),
         _ => (incident.plan.is_none() && incident.attempts.is_empty())
@@ -239,17 +239,17 @@ fn obstacle(incident: &Incident) -> Option<&'static str> {
 
 const fn in_words(guard: Guard) -> &'static str {
     match guard {
-        Guard::Suspended => "healing was suspended",
-        Guard::Frozen => "the configuration was broken, or the history rewritten",
+        Guard::Suspended => "repairs were suspended",
+        Guard::Frozen => "the configuration was invalid, or the Git history was rewritten",
         Guard::Evidence => "the evidence did not prove a cause",
         Guard::Storm => "many workloads failed at once",
-        Guard::Mode => "the mode asked for a person",
+        Guard::Mode => "the mode required approval",
         Guard::PartialFailure => "the release worked in another cluster",
         Guard::DangerousObjects => "the repair was risky",
         Guard::SharedFiles => "other applications read the same files",
         Guard::OtherInstallation => "another regraft installation repairs the same files",
         Guard::Veto => "a person had vetoed the repair",
-        Guard::Ineffective => "the repair had not helped before",
+        Guard::Ineffective => "the same repair had already failed",
         Guard::ConcurrentRepairs => "another repair was under way",
         Guard::ActionRate | Guard::SameAction | Guard::Cooldown => {
             "the policy's limit of repairs was reached"
@@ -259,7 +259,9 @@ const fn in_words(guard: Guard) -> &'static str {
         Guard::HandsOff => "another controller was changing the same objects",
         Guard::Nodes => "the cluster could not spare the node",
         Guard::Admission => "the cluster would have refused the repair",
-        Guard::Deployer => "Flux or Argo CD needed manual action, or no build confirmed the repair",
+        Guard::Deployer => {
+            "Flux or Argo CD needed manual action, or regraft could not check the repair by building it"
+        }
     }
 }
 
@@ -267,7 +269,7 @@ fn mode_change(application: &Application) -> ModeChange {
     let name = &application.name;
     match &application.deployer {
         Some(deployer) => ModeChange {
-            place: "regraft.yaml, as the first of `alongside.rules`".to_owned(),
+            place: "regraft.yaml, as the first entry of `alongside.rules`".to_owned(),
             yaml: format!(
                 "- {{ names: [{}], namespaces: [{}], mode: auto, policy: {} }}",
                 deployer.object.name, application.namespace, application.policy.name

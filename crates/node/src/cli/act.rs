@@ -249,8 +249,7 @@ pub(super) async fn forget_cluster(
         ));
     };
     print(&format!(
-        "regraft recognises {} by the UID of its kube-system namespace, {uid}.\nOnce it forgets the UID, it deploys to whichever \
-         cluster answers under that name, and prunes the objects there that it once applied and that are missing from Git.\n",
+        "regraft recognises {} by the UID of its kube-system namespace, {uid}.\nOnce regraft forgets the UID, it deploys to whichever cluster it reaches under that name. In that cluster, it also prunes objects that it applied earlier and that are missing from Git.\n",
         known.name
     ))?;
     if !args.yes && !agreed("Forget it?")? {

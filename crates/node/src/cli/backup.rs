@@ -71,7 +71,7 @@ pub(super) fn unusable(error: &Error) -> Failure {
     let (reason, action) = match error {
         Error::DamagedBackup { .. } => (
             "BackupDamaged",
-            "use another copy, or an older backup; `regraft backup --verify FILE` checks each",
+            "use another copy, or an older backup; check it first with `regraft backup --verify FILE`",
         ),
         Error::NewerBackup { .. } => (
             "NewerBackup",

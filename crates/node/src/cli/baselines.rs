@@ -23,8 +23,8 @@ pub(super) fn table(rows: Vec<BaselineDocument>, look: Look) -> String {
                 row.workload,
                 row.cluster.to_string(),
                 match row.metric.as_str() {
-                    SERVICE_ENTRY => "all together".to_owned(),
-                    CARRIED_ENTRY => "load of a pod".to_owned(),
+                    SERVICE_ENTRY => "whole service".to_owned(),
+                    CARRIED_ENTRY => "peak pod load".to_owned(),
                     metric => metric.to_owned(),
                 },
                 samples.unwrap_or_else(|| "unreadable".to_owned()),

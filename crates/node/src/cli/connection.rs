@@ -198,7 +198,7 @@ fn unreachable(address: &str, error: &dyn std::error::Error) -> Failure {
         Exit::Unreachable,
         "Unreachable",
         format!("no member answers at {address}: {}", root_cause(error)),
-        "start the member with `regraft up` or `regraft serve`, or name another one with --address or REGRAFT_ADDRESS",
+        "start the member with `regraft up` or `regraft serve`, or choose another member with --address or REGRAFT_ADDRESS",
     )
 }
 
@@ -240,7 +240,7 @@ fn no_tls(address: &str, ca: &Path, error: &(dyn std::error::Error + 'static)) -
         Some(other) => refused(
             "TlsFailed",
             format!("no TLS connection to {address}: {other}"),
-            "compare --ca, --cert and --key with what the member uses".to_owned(),
+            "check that --ca is the members' CA, and that it signed the certificate in --cert and --key".to_owned(),
         ),
         None => unreachable(address, error),
     }

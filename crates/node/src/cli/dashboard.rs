@@ -44,7 +44,9 @@ pub(super) async fn run(mut client: Client, args: &DashboardArgs) -> Result<(), 
         return print(&output::written(&document, args.output)?);
     }
     // Standard output has only the link, for `xdg-open "$(regraft dashboard)"`.
-    complain("Open this link within five minutes. It signs one browser in as you.\n");
+    complain(
+        "Open this link within five minutes. It signs you in to the dashboard, and works only once.\n",
+    );
     print(&format!("{url}\n"))
 }
 

@@ -52,7 +52,7 @@ fn refusal(application: &str, deployer: &DeployerDocument, command: OwnCommand) 
         }
         (OwnCommand::Diff, Tool::ArgoCd) => run(format!("argocd app diff {namespace}/{name}")),
         (OwnCommand::Drill, _) => {
-            "commit an image tag that does not exist, and follow `regraft get incidents --watch`"
+            "to test a repair by hand, commit an image tag that does not exist, and follow `regraft get incidents --watch`"
                 .to_owned()
         }
         (OwnCommand::ConfirmDelete, _) => format!(

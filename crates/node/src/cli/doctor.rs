@@ -48,7 +48,7 @@ pub(super) fn run(args: &DoctorArgs, connection: &Connection) -> Result<(), Fail
             Check::problem(
                 CheckResult::Warning,
                 ("configuration", name),
-                "a rule or a Cluster in `alongside` refers to it, but `clusters` has no such cluster",
+                "a rule or a Cluster in `alongside` refers to this name, but `clusters` has no such cluster",
                 "correct the name, or add the cluster",
             )
         }));

@@ -255,7 +255,10 @@ fn explain(error: &serde_saphyr::Error) -> String {
             documents.saturating_sub(1)
         ),
         BudgetBreach::Depth { depth } => {
-            format!("deeper than {} levels: flatten it", depth.saturating_sub(1))
+            format!(
+                "the YAML is nested deeper than {} levels: flatten it",
+                depth.saturating_sub(1)
+            )
         }
         BudgetBreach::Aliases { .. }
         | BudgetBreach::Anchors { .. }

@@ -134,7 +134,7 @@ pub(super) fn repositories(rows: Vec<RepositoryDocument>, look: Look) -> String 
                 age(row.recorded_at.unwrap_or_default(), look.now),
                 row.applications.to_string(),
                 match row.frozen {
-                    Some(why) => format!("repairs are frozen: {why}"),
+                    Some(why) => format!("repairs are paused: {why}"),
                     None => row.message,
                 },
             ]

@@ -58,7 +58,9 @@ impl Selection {
     pub(super) fn cluster_or(&self, flag: Option<&str>) -> Result<Option<String>, Failure> {
         match (self.cluster.as_deref(), flag) {
             (Some(named), Some(flag)) if named != flag => Err(ambiguous(
-                format!("the name refers to the cluster {named}, but --cluster says {flag}"),
+                format!(
+                    "the argument refers to the cluster {named}, but --cluster specifies {flag}"
+                ),
                 "give only one of them".to_owned(),
             )),
             (named, flag) => Ok(named.or(flag).map(str::to_owned)),

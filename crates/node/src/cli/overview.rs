@@ -120,7 +120,7 @@ fn repositories(out: &mut Page, status: &StatusDocument, look: Look) {
         ));
         if let Some(why) = &head.frozen {
             out.line(&format!(
-                    "  ! repairs are frozen: {why}; review the Git history, then run `regraft resume --repository {}`",
+                    "  ! repairs are paused: {why}; review the Git history, then run `regraft resume --repository {}`",
                     head.repository
                 ),
             );

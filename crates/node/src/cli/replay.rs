@@ -66,7 +66,7 @@ fn failure(replay: &ReplayDocument) -> Option<Failure> {
             Exit::Failed,
             "ReplayDiffers",
             format!("a replayed decision of {id} differs from the recorded one"),
-            "if regraft, its builder and the sources are unchanged since then, report this as a bug",
+            "if regraft, its builder and the downloaded sources have not changed since the decision, report this as a bug",
         ),
         () if has(ReplayResult::Failed) => (
             Exit::Failed,
@@ -92,7 +92,9 @@ fn failure(replay: &ReplayDocument) -> Option<Failure> {
         () if has(ReplayResult::NoRecord) => (
             Exit::NotFound,
             "NoRecord",
-            format!("no member has a record of every repair decision or escalation of {id}"),
+            format!(
+                "at least one repair decision or escalation of {id} is not recorded on any member"
+            ),
             "see `regraft describe incident`; decision records stay on the disk of the member that decided, and backups do not include them",
         ),
         () => return None,

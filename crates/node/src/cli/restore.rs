@@ -127,7 +127,7 @@ fn summary(
     }
     Ok(format!(
         "Restored {} for member {} of installation {}: {} records up to log index {}, taken at {}; the log begins at {}\n\
-         Restore ID {}: it must be the same on every member. Before you start any member, restore all of them and stop the old ones permanently.\n",
+         Restore ID {}: it must be the same on every member. Before you start any member, restore all of them and stop the old members permanently.\n",
         document.data_dir.display(),
         document.member,
         document.cluster,

@@ -52,7 +52,7 @@ fn question(installation: &str, held: &[ApplicationDocument]) -> String {
         text.push_str(&format!("  and {more} more\n"));
     }
     text.push_str(
-        "This installation takes over its id and its applications. Make sure that the old one has stopped: two installations with the same id \
+        "This installation will take over that id and those applications. Make sure that the old installation has stopped: two installations with the same id \
          undo each other's work.\nThe old one's incidents, vetoes and suspensions are lost. To keep them, restore a backup with \
          `regraft restore` instead.\n",
     );
@@ -92,7 +92,7 @@ mod tests {
         The old installation `0a1b` manages these applications:
           shop in eu
           wiki in eu
-        This installation takes over its id and its applications. Make sure that the old one has stopped: two installations with the same id undo each other's work.
+        This installation will take over that id and those applications. Make sure that the old installation has stopped: two installations with the same id undo each other's work.
         The old one's incidents, vetoes and suspensions are lost. To keep them, restore a backup with `regraft restore` instead.
         ");
     }

@@ -219,7 +219,7 @@ fn nobody_at_the_address_is_told_with_a_next_action() {
     assert_eq!(answer.code, 4);
     insta::assert_snapshot!(plain(&answer.err, folder.path()), @r"
     error: Unreachable: no member answers at FOLDER/admin.sock: No such file or directory (os error 2)
-      next: start the member with `regraft up` or `regraft serve`, or name another one with --address or REGRAFT_ADDRESS
+      next: start the member with `regraft up` or `regraft serve`, or choose another member with --address or REGRAFT_ADDRESS
     ");
 }
 

@@ -55,7 +55,7 @@ impl Fault {
             return Err(refused(
                 "NoPruning",
                 format!(
-                    "{} does not prune, so the clean-up could not stop the experiment",
+                    "{} has pruning turned off, so reverting the drill's commit would not stop the chaos experiment",
                     application.name
                 ),
                 "set `prune: true` in the Application",
@@ -80,7 +80,7 @@ fn check_application(kind: DrillKind, application: &Application) -> Result<(), F
         return Err(refused(
             "CommitsMayWait",
             format!(
-                "{name} has dependencies, a staged rollout or sync windows, which could delay the clean-up"
+                "{name} has dependencies, a staged rollout or sync windows, which could delay the revert that ends the drill"
             ),
             "drill an application without them",
         ));
@@ -156,7 +156,7 @@ fn tool(args: &DrillArgs, ground: &Ground, prune: Prune) -> Result<Option<ChaosT
             args.kind,
             names.join(" or ")
         ),
-        "install the tool and let regraft list its objects, or run the bad-image drill",
+        "install the chaos tool and allow regraft to list its custom resources, or run the bad-image drill",
     ))
 }
 
@@ -214,7 +214,7 @@ fn no_pods(drill: Drill, workload: &Object, rendered: &Rendered) -> Result<Fault
     Err(refused(
         "NoChaosTool",
         format!(
-            "without a chaos tool, the drill scales {} to 0, but {obstacle}",
+            "without a chaos tool, the drill would have to scale {} to 0, but {obstacle}",
             workload.key()
         ),
         "install Chaos Mesh or Litmus, or choose another workload with --workload",

@@ -67,7 +67,7 @@ impl Ground {
                 return Err(Failure::new(Exit::Unreachable, "NotKnown", message, see));
             };
             if let Some(name) = ground.experiments.first() {
-                let message = format!("{name} is still running in {cluster}");
+                let message = format!("the experiment {name} is still running in {cluster}");
                 return Err(refused(
                     "OtherExperiment",
                     message,
@@ -150,7 +150,7 @@ pub(super) async fn check_cooldown(
         Some((until, id)) => Err(refused(
             "Cooldown",
             format!(
-                "regraft is in its cooldown after the drill {id}, so it would not repair another before {until}"
+                "regraft is in its cooldown after the drill {id}, so it would not repair another fault before {until}"
             ),
             "wait until then, or shorten `cooldown` in the Policy",
         )),

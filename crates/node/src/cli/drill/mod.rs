@@ -93,7 +93,7 @@ where
         all.iter()
             .copied()
             .find(|it| text(*it) == word)
-            .ok_or("no such word")
+            .ok_or("unknown value")
     })
 }
 
@@ -170,7 +170,7 @@ async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> R
     }
     let clusters = ground.clusters().join(", ");
     complain(&format!(
-        "The drill breaks {} in {clusters}: {}.\n",
+        "The drill will break {} in {clusters}: {}.\n",
         application.name, fault.in_words
     ));
     if !args.yes && !act::agreed("Push it?")? {

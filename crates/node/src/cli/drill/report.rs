@@ -173,7 +173,7 @@ fn judge(kind: DrillKind, incident: &Incident, all: &[Incident]) -> Option<(Verd
     if let Some(action) = actions.find(|it| it.remedy().is_some_and(|it| is_wrong(kind, it))) {
         return Some((
             Verdict::Failed,
-            format!("{id} committed `{action}`, which cannot help"),
+            format!("incident {id} committed the repair `{action}`, which cannot fix this fault"),
         ));
     }
     let stalled = incident

@@ -104,7 +104,9 @@ pub(super) async fn until_applied(
     Err(Failure::new(
         Exit::Unknown,
         "CleanUpNotApplied",
-        format!("the clean-up is in Git, but may not be in every cluster: {why}"),
+        format!(
+            "the commit that ends the drill is in Git, but may not be applied in every cluster: {why}"
+        ),
         format!("see `regraft describe application {application}`"),
     ))
 }
