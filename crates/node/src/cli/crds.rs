@@ -13,7 +13,7 @@ Then set `mirror: true` for the cluster in each member's configuration.";
 
 #[derive(Args)]
 pub(crate) struct CrdsArgs {
-    /// Omit the admission policy that rejects manual edits, which needs Kubernetes 1.30 or later
+    /// Omit the admission policy that rejects manual edits; that policy needs Kubernetes 1.30 or later
     #[arg(long)]
     no_admission_policy: bool,
 }

@@ -16,7 +16,7 @@ If no member is running, it checks the --config file and the files that it refer
 
 #[derive(Args)]
 pub(crate) struct DoctorArgs {
-    /// Push nothing, and send no message
+    /// Do not push a test branch or send a test message
     #[arg(long)]
     read_only: bool,
     /// How to print

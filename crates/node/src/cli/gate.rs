@@ -35,7 +35,7 @@ pub(crate) struct GateArgs {
     /// Only these clusters, separated by commas [default: all the application's clusters]
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = super::names::parse::cluster, add = ArgValueCandidates::new(complete::clusters))]
     cluster: Vec<String>,
-    /// Do not pass a release that had too little traffic to tell
+    /// Do not pass a release that had too little traffic to tell whether it is good
     #[arg(long)]
     require_traffic: bool,
     /// How long to wait; 0s checks once
