@@ -16,7 +16,7 @@ If no member is running, it checks the --config file and the files that it refer
 
 #[derive(Args)]
 pub(crate) struct DoctorArgs {
-    /// Push nothing, and send no message
+    /// Do not push a test branch or send a test message
     #[arg(long)]
     read_only: bool,
     /// How to print
@@ -48,7 +48,7 @@ pub(super) fn run(args: &DoctorArgs, connection: &Connection) -> Result<(), Fail
             Check::problem(
                 CheckResult::Warning,
                 ("configuration", name),
-                "a rule or a Cluster in `alongside` refers to it, but `clusters` has no such cluster",
+                "a rule or a Cluster in `alongside` refers to this name, but `clusters` has no such cluster",
                 "correct the name, or add the cluster",
             )
         }));
