@@ -411,10 +411,11 @@ fn why_health_unknown(target: Target<'_>, state: SyncState) -> Option<String> {
         return None;
     }
     let gap = target.observed?.pod_cache_gap()?;
-    Some(format!(
-        "regraft cannot repair anything here: {}",
+    Some(if gap.is_listing() {
         gap.message
-    ))
+    } else {
+        format!("regraft cannot repair anything here: {}", gap.message)
+    })
 }
 
 /// The newest requested sync that a target in this state has answered.

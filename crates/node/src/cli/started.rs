@@ -70,11 +70,16 @@ impl Connection {
 
 /// The member that was started last. If that one has stopped, the member of the default folder, as long as it runs.
 fn find(default_folder: &Path) -> Option<PathBuf> {
-    let last = std::fs::read_link(default_folder.join(LAST_STARTED)).ok();
-    let mut configs = Vec::from_iter(last.into_iter().chain([default_folder.join(CONFIG_FILE)]));
-    configs.retain(|config| config.is_file());
+    let configs = remembered(default_folder);
     let running = configs.iter().find(|config| is_running(config));
     running.or(configs.first()).cloned()
+}
+
+/// The configurations of the member that was started last, and of the member of the default folder.
+pub(super) fn remembered(default_folder: &Path) -> Vec<PathBuf> {
+    let last = std::fs::read_link(default_folder.join(LAST_STARTED)).ok();
+    let configs = last.into_iter().chain([default_folder.join(CONFIG_FILE)]);
+    configs.filter(|config| config.is_file()).collect()
 }
 
 fn is_running(config: &Path) -> bool {

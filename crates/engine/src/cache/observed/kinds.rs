@@ -38,9 +38,16 @@ pub(crate) struct CacheGap {
 }
 
 impl CacheGap {
+    const LISTING: &str = "Listing";
+
+    /// Whether the gap ends by itself, once the first list has arrived.
+    pub(crate) fn is_listing(&self) -> bool {
+        self.reason == Self::LISTING
+    }
+
     pub(super) fn listing() -> Self {
         Self {
-            reason: "Listing",
+            reason: Self::LISTING,
             message: "regraft is still listing its objects".to_owned(),
         }
     }

@@ -20,7 +20,6 @@ use regraft_model::problem::Problem;
 use regraft_model::source::links::{is_within, resolved};
 use regraft_model::text::{counted, one_line};
 use regraft_process::failure::{Exit, Failure};
-use regraft_remedy::account::listed;
 use regraft_render::{Deployable, base_folders, deployable_at, deployable_folders, did_you_mean};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -166,7 +165,13 @@ fn search(sources: &Sources) -> Result<Vec<Deployable>, Failure> {
     if !bases.is_empty() {
         complain(&format!(
             "Leaving out {}, which other folders build on. To deploy one of these, name it with --path.\n",
-            one_line(&listed(bases.iter().map(|path| shown(path).to_owned())))
+            one_line(
+                &bases
+                    .iter()
+                    .map(|path| shown(path))
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            )
         ));
     }
     Ok(folders)
