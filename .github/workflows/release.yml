@@ -62,7 +62,8 @@ jobs:
         run: |
           cargo xtask package --arch amd64,arm64 --name "$REGISTRY/regraft:$VERSION"
           packed=$(dpkg-deb --field target/dist/regraft_*_amd64.deb Version)
-          if [[ $packed != "$VERSION" ]]; then
+          # Debian writes a pre-release with a tilde.
+          if [[ ${packed//\~/-} != "$VERSION" ]]; then
             echo "::error::The files have version $packed, not $VERSION. The log above says why this build is not a release."
             exit 1
           fi

@@ -101,7 +101,9 @@ pub enum Violation {
     #[error("suspect commit {0} was not made by a bot")]
     NotByBot(Revision),
     /// An edit of a bot's configuration does not fit the tip, or changes anything else.
-    #[error("the repair's edit of {0} is not limited to making the bot ignore the failed versions")]
+    #[error(
+        "the repair may edit {0} only to make the bot skip the failed versions, but this edit changes something else or no longer applies"
+    )]
     NotOnlySkips(String),
 }
 

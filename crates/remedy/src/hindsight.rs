@@ -40,7 +40,12 @@ pub fn grade(incident: &Incident) -> Option<Hindsight> {
             "another commit arrived before regraft could verify the repair",
         ),
         (_, OutcomeKind::Recovered | OutcomeKind::Superseded) => {
-            let unknown = || judged(Grade::Unknown, "the incident ended in another way");
+            let unknown = || {
+                judged(
+                    Grade::Unknown,
+                    "the incident ended before the repair was committed, so regraft cannot tell whether it would have helped",
+                )
+            };
             incident.hindsight.clone().unwrap_or_else(unknown)
         }
         _ => judged(Grade::Unknown, "nobody acted before the incident ended"),

@@ -77,7 +77,7 @@ impl Remediation {
             None if incident.hindsight.is_none() => return None,
             None => (
                 Grade::Unknown,
-                "the incident ended in another way".to_owned(),
+                "the incident ended before the repair was committed, so regraft cannot tell whether it would have helped".to_owned(),
             ),
         };
         Some(Hindsight { grade, message })

@@ -130,6 +130,20 @@ impl Resolve for ResumeArgs {
 impl Resolve for ConfirmDeleteArgs {
     async fn resolve(&mut self, client: &mut Client) -> Result<(), Failure> {
         let selection = names::application(client, &self.application).await?;
+        if selection.workload.is_some() {
+            return Err(Failure::new(
+                Exit::Usage,
+                "AmbiguousName",
+                format!(
+                    "`{}` is a service, but this command confirms all pending deletions of an application",
+                    self.application
+                ),
+                format!(
+                    "name the application: `regraft confirm-delete {}`",
+                    selection.application
+                ),
+            ));
+        }
         self.cluster = selection.cluster_or(self.cluster.as_deref())?;
         self.application = selection.application;
         Ok(())

@@ -47,7 +47,7 @@ pub(super) fn pin(
 fn lock(args: &LockArgs, access: Vec<Access>) -> Result<(), Failure> {
     let sources = Sources::read(&args.folder)?.with_access(access);
     if sources.is_bare() {
-        let action = "run this command in a working copy that has Applications, or pass its folder";
+        let action = "run this command in a working copy that has Applications. If `regraft up` still keeps them, run `regraft init`, which also pins their sources";
         return Err(Failure::new(
             Exit::NotFound,
             "NotFound",

@@ -6,7 +6,6 @@
 use super::Connection;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::DirBuilderExt as _;
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
 /// Where a member of a package installation listens.
@@ -68,26 +67,11 @@ impl Connection {
     }
 }
 
-/// The member that was started last. If that one has stopped, the member of the default folder, as long as it runs.
+/// The member that was started last, even if it has stopped: a command that was meant for it must not reach another one.
 fn find(default_folder: &Path) -> Option<PathBuf> {
-    let configs = remembered(default_folder);
-    let running = configs.iter().find(|config| is_running(config));
-    running.or(configs.first()).cloned()
-}
-
-/// The configurations of the member that was started last, and of the member of the default folder.
-pub(super) fn remembered(default_folder: &Path) -> Vec<PathBuf> {
-    let last = std::fs::read_link(default_folder.join(LAST_STARTED)).ok();
-    let configs = last.into_iter().chain([default_folder.join(CONFIG_FILE)]);
-    configs.filter(|config| config.is_file()).collect()
-}
-
-fn is_running(config: &Path) -> bool {
-    let config = regraft_config::read(config, regraft_config::Purpose::Ask);
-    config.is_ok_and(|config| match config.admin {
-        regraft_config::AdminAddress::Unix(socket) => UnixStream::connect(socket).is_ok(),
-        regraft_config::AdminAddress::Tcp(_) => false,
-    })
+    let last = std::fs::read_link(default_folder.join(LAST_STARTED));
+    let config = last.unwrap_or_else(|_| default_folder.join(CONFIG_FILE));
+    config.is_file().then_some(config)
 }
 
 #[cfg(test)]
@@ -121,15 +105,11 @@ mod tests {
     }
 
     #[test]
-    fn the_last_started_member_wins_unless_only_the_default_one_runs() {
+    fn the_last_started_member_wins_even_while_only_another_one_runs() {
         let home = folder_of(&[(CONFIG_FILE, MEMBER), ("other/regraft.yaml", MEMBER)]);
-        let [default, other] =
-            [CONFIG_FILE, "other/regraft.yaml"].map(|file| home.path().join(file));
+        let other = home.path().join("other/regraft.yaml");
         record(home.path(), &other).unwrap();
-        assert_eq!(find(home.path()).unwrap(), other);
         let _default = UnixListener::bind(home.path().join("admin.sock")).unwrap();
-        assert_eq!(find(home.path()).unwrap(), default);
-        let _other = UnixListener::bind(home.path().join("other/admin.sock")).unwrap();
         assert_eq!(find(home.path()).unwrap(), other);
     }
 }

@@ -145,12 +145,13 @@ fn for_older_members(case: &Case<'_>, result: GuardResult) -> Option<GuardResult
 pub(crate) fn chosen(case: &Case<'_>, choice: &Choice) -> GuardResult {
     let (rule, name) = (choice.rule, &case.application.policy.playbook.name);
     let severity = choice.severity.zip(rule.threshold);
+    let measure = crate::ladder::measure(rule.issue);
     let severity =
-        severity.map(|(is, needed)| format!("the severity is {is} (needs {needed}), and "));
+        severity.map(|(is, needed)| format!("{measure} is {is} (minimum {needed}), and "));
     let message = format!(
-        "playbook {name} handles {} with {}: {}regraft is {} sure (needs {})",
-        rule.issue,
+        "playbook {name} chooses {} for {}, because {}regraft's confidence in the cause is {} (minimum {})",
         rule.action,
+        rule.issue,
         severity.unwrap_or_default(),
         choice.confidence.as_percent(),
         rule.confidence.as_percent()

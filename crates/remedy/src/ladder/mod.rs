@@ -266,7 +266,10 @@ fn fit(
     if let Some(threshold) = rule.threshold.filter(|min| severity < Some(*min)) {
         return Err(match severity {
             Some(severity) => {
-                format!("the severity is {severity}, below the threshold of {threshold}")
+                format!(
+                    "{} is {severity}, and this rule applies only from {threshold}",
+                    measure(rule.issue)
+                )
             }
             None => format!("the signal has no severity, and the rule needs {threshold}"),
         });
@@ -284,6 +287,17 @@ fn fit(
         severity,
         confidence,
     })
+}
+
+/// What the `threshold` of a rule for this issue measures.
+pub(crate) const fn measure(issue: Issue) -> &'static str {
+    match issue {
+        Issue::HighMemoryUsage => "the used share of the memory limit",
+        Issue::HighLatency => "the ratio of the latency to its usual value",
+        Issue::CpuThrottling => "the throttled share of the time",
+        Issue::VolumeFull => "the used share of the volume",
+        _ => "the severity, on a scale from 0 to 1,",
+    }
 }
 
 /// Memory that was full, or soon will be, counts as full.

@@ -4,7 +4,7 @@ use super::folders::{self, fleet_file};
 use super::unconfigured::{self, Cluster};
 use super::{UpArgs, act, folder, plan, print, survey, usage};
 use crate::cli::api_server::ContextServer;
-use regraft_config::MemberConfig;
+use regraft_config::{ClusterAccess, MemberConfig};
 use regraft_manifests::Sources;
 use regraft_model::config::{Application, Fleet};
 use regraft_model::id::ClusterName;
@@ -18,7 +18,8 @@ pub(super) fn new_folders(
     member: &MemberConfig,
     scratch: &Path,
 ) -> Result<(), Failure> {
-    if args.folders.is_empty() {
+    // Alongside Flux or Argo CD, the member has no repository of its own.
+    if args.folders.is_empty() || member.repositories.is_empty() {
         return Ok(());
     }
     let (_, repository, config_folder) = unconfigured::local_repository(member)?;
@@ -40,7 +41,8 @@ pub(super) fn new_folders(
         .applications
         .values()
         .map(|application| application.mode);
-    let mode = args.mode().or(modes.min()).unwrap_or_default();
+    // --mode changes all Applications afterwards, and asks its own question.
+    let mode = modes.min().unwrap_or_default();
     let taken = before
         .applications
         .keys()
@@ -58,8 +60,8 @@ pub(super) fn new_folders(
     let added: Vec<_> = all
         .filter(|application| paths.contains(&application.path))
         .collect();
-    let server = server_of(member, &before.clusters[cluster].credentials);
-    print(&summary(&added, &sources, server.as_ref(), &address)?)?;
+    let server = server_of(member, &before.clusters[cluster].credentials)?;
+    print(&summary(&added, &sources, &server, &address)?)?;
     if !args.yes && !act::agreed_briefly(&format!("Start applying to the cluster `{cluster}`?"))? {
         return Err(act::not_confirmed());
     }
@@ -83,39 +85,41 @@ fn chosen_cluster<'a>(args: &UpArgs, fleet: &'a Fleet) -> Result<&'a ClusterName
     }
 }
 
-/// None if the cluster does not answer. The user has already been warned of that.
-fn server_of(member: &MemberConfig, credentials: &str) -> Option<ContextServer> {
-    let access = member
-        .clusters
-        .iter()
-        .find(|access| access.name.as_str() == credentials)?;
-    ContextServer::at(credentials, access.kubeconfig()?.clone()).ok()
+/// Only the cluster can tell whether Flux or Argo CD already applies a folder, so it has to answer.
+fn server_of(member: &MemberConfig, credentials: &str) -> Result<ContextServer, Failure> {
+    let mut clusters = member.clusters.iter();
+    let access = clusters.find(|access| access.name.as_str() == credentials);
+    let source = access.and_then(ClusterAccess::kubeconfig).ok_or_else(|| {
+        usage(
+            "NoKubeconfig",
+            format!("the member has no kubeconfig for the cluster `{credentials}`"),
+            "add one under `clusters` in its regraft.yaml",
+        )
+    })?;
+    ContextServer::at(credentials, source.clone())
 }
 
 fn summary(
     added: &[&Application],
     sources: &Sources,
-    server: Option<&ContextServer>,
+    server: &ContextServer,
     address: &Address,
 ) -> Result<String, Failure> {
-    let cluster = server.map(|server| Cluster::new(server, address));
+    let cluster = Cluster::new(server, address);
     let mut lines = vec![format!(
         "regraft will add {}, and keep the others.",
         counted(added.len(), "application")
     )];
     for application in added {
-        let effect = cluster
-            .as_ref()
-            .map(|cluster| cluster.effect_of(sources, application))
-            .transpose()?;
-        if let Some(tool) = effect.as_ref().and_then(|effect| effect.deployer) {
+        let effect = cluster.effect_of(sources, application)?;
+        if let Some(tool) = effect.deployer {
             return Err(unconfigured::already_deployed(
                 tool,
                 &application.path,
                 address,
             ));
         }
-        lines.extend(plan::lines_of(application, effect.as_ref()));
+        lines.extend(plan::lines_of(application, Some(&effect)));
     }
     Ok(lines.join("\n") + "\n\n")
 }

@@ -69,6 +69,11 @@ fn difference(args: &UpArgs, stored: &MemberConfig) -> Result<Option<String>, Fa
     if let Some(text) = args.repository.as_deref() {
         let address = url::find(Some(text), &Person::ABSENT)?;
         repositories.retain(|it| url::is_same(&it.url, address.url()));
+        // The first run may have turned to Flux or Argo CD, which apply this repository.
+        let is_followed = stored.alongside.settings.access(address.url()).is_some();
+        if repositories.is_empty() && is_followed {
+            return Ok(difference_of_clusters(args, stored));
+        }
         if repositories.is_empty() {
             return Ok(Some(format!("names a different repository, not {address}")));
         }

@@ -110,6 +110,17 @@ impl Folder {
     /// Stores the Applications of a repository without `.regraft/`.
     pub(super) fn keep_applications(&self, files: &DefaultConfig) -> Result<PathBuf, Failure> {
         let folder = self.0.join(CONFIG_FOLDER);
+        // The member would also load files that the user has not seen in the plan.
+        if std::fs::read_dir(&folder).is_ok_and(|mut entries| entries.next().is_some()) {
+            return Err(usage(
+                "ForeignData",
+                format!(
+                    "{} already has files, and regraft does not overwrite them",
+                    folder.display()
+                ),
+                "move that folder away, or name another folder with --dir",
+            ));
+        }
         self.make().map_err(|error| not_writable(&self.0, &error))?;
         write_files(&folder, files)?;
         Ok(folder)

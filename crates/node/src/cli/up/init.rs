@@ -8,7 +8,6 @@ use super::person::Person;
 use super::{Context, ModeArg, alongside, folder, for_shell, print, unconfigured, url, usage};
 use crate::cli::access::source_access;
 use crate::cli::lock;
-use crate::cli::started;
 use clap::Args;
 use regraft_config::Purpose;
 use regraft_manifests::Sources;
@@ -77,16 +76,8 @@ pub(in crate::cli) fn run(args: &InitArgs, config: Option<&Path>) -> Result<(), 
 }
 
 fn running(sources: &Sources, config: Option<&Path>) -> Result<Option<Running>, Failure> {
-    // The member of this repository may have stopped, while that of another one runs.
-    let remembered = started::default_folder().map(|folder| started::remembered(&folder));
-    let configs = config
-        .map(Path::to_owned)
-        .into_iter()
-        .chain(remembered.into_iter().flatten());
-    let members: Vec<_> = configs
-        .filter_map(|path| regraft_config::read(&path, Purpose::Ask).ok())
-        .collect();
-    let repositories = members.iter().flat_map(|member| &member.repositories);
+    let member = config.and_then(|path| regraft_config::read(path, Purpose::Ask).ok());
+    let repositories = member.iter().flat_map(|member| &member.repositories);
     let mut own = repositories.filter(|repository| {
         let mut remotes = sources.remotes().iter();
         remotes.any(|remote| url::is_remote(remote, sources.root(), &repository.url))

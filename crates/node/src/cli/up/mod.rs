@@ -165,10 +165,8 @@ fn set_up(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure>
         unconfigured::check_agrees_with_git(args, &fleet)?;
         (fleet, None, Default::default())
     } else {
-        if let (Err(unreachable), false) = (&server, args.yes) {
-            return Err(unreachable.clone());
-        }
-        let cluster = (&context, server.as_ref().ok());
+        // Only the cluster can tell whether Flux or Argo CD already applies a folder, so even --yes needs its answer.
+        let cluster = (&context, server.as_ref().map_err(Failure::clone)?);
         match unconfigured::choose(args, (&address, &fetched), cluster, &person)? {
             Choice::Deploy(chosen) => (chosen.fleet, Some(chosen.files), chosen.effects),
             Choice::Alongside(deployed) => {

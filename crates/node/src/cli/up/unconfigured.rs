@@ -37,7 +37,6 @@ pub(super) enum Choice {
 pub(super) struct Applications {
     pub(super) files: DefaultConfig,
     pub(super) fleet: Fleet,
-    /// Empty if the cluster does not answer.
     pub(super) effects: BTreeMap<ApplicationName, Effect>,
 }
 
@@ -51,17 +50,14 @@ pub(super) struct Cluster<'a> {
 pub(super) fn choose(
     args: &UpArgs,
     (address, clone): (&Address, &FetchedBranch),
-    (context, server): (&Context, Option<&ContextServer>),
+    (context, server): (&Context, &ContextServer),
     person: &Person,
 ) -> Result<Choice, Failure> {
-    let cluster = server.map(|server| Cluster::new(server, address));
+    let cluster = Cluster::new(server, address);
     let mut chosen =
         folders::candidates(&clone.sources(&DefaultConfig::default())?, &args.folders)?;
     if args.folders.paths()?.is_empty() {
-        let effects = cluster
-            .as_ref()
-            .map(|cluster| cluster.compare_all(&chosen))
-            .unwrap_or_default();
+        let effects = cluster.compare_all(&chosen);
         let texts = Vec::from_iter(
             effects
                 .iter()
@@ -94,7 +90,6 @@ pub(super) fn choose(
     let (files, sources) = pinned(clone, files)?;
     let mut effects = BTreeMap::new();
     for (name, application) in &sources.fleet.applications {
-        let Some(cluster) = &cluster else { break };
         let effect = cluster.effect_of(&sources, application)?;
         if let Some(tool) = effect.deployer {
             if accepts_alongside(tool, &application.path, person)? {

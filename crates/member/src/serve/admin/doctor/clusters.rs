@@ -7,6 +7,7 @@ use regraft_api::{Check, ClusterDocument, ConnectionState};
 use regraft_model::SyncReason;
 use regraft_model::apply::{NAMESPACE_MISSING, NO_SUCH_KIND};
 use regraft_model::deployer::Tool;
+use regraft_model::finding::TargetStatus;
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::{Application, ClusterName};
 use regraft_process::failure;
@@ -72,18 +73,17 @@ fn applications(view: &View) -> Vec<Check> {
             "see `regraft status`",
         )];
     }
-    let stuck = Vec::from_iter(
-        view.statuses
-            .values()
-            .filter(|status| is_stuck(&status.sync)),
-    );
+    let statuses = view.statuses.values();
+    let mut stuck: Vec<_> = statuses.filter(|status| is_stuck(&status.sync)).collect();
+    let is_starting = |status: &TargetStatus| status.sync.is(SyncReason::NotReadYet);
+    stuck.sort_by_key(|status| is_starting(status));
     if stuck.is_empty() {
         let targets = view.assignments.len();
         let message = format!("none is blocked ({targets} checked)");
         return vec![Check::ok("applications", "all", message)];
     }
     let mut checks = Vec::from_iter(stuck.iter().take(MAX_STUCK_LISTED).map(|status| {
-        let (result, state) = if status.sync.is(SyncReason::NotReadYet) {
+        let (result, state) = if is_starting(status) {
             (Warning, "has not synced yet")
         } else {
             (Failed, "cannot sync")
@@ -100,9 +100,13 @@ fn applications(view: &View) -> Vec<Check> {
     }));
     if let Some(more @ 1..) = stuck.len().checked_sub(MAX_STUCK_LISTED) {
         checks.push(Check::problem(
-            Failed,
+            if is_starting(stuck[MAX_STUCK_LISTED]) {
+                Warning
+            } else {
+                Failed
+            },
             ("applications", "others"),
-            format!("{more} more cannot sync"),
+            format!("{more} more have not synced"),
             "see `regraft get applications`",
         ));
     }

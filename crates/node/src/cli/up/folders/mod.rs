@@ -10,7 +10,7 @@ pub(super) mod effect;
 pub(super) mod fleet_file;
 mod names;
 
-use super::usage;
+use super::{for_shell, usage};
 use crate::cli::complain;
 use clap::Args;
 use regraft_manifests::{Sources, errors, of_spec};
@@ -23,6 +23,7 @@ use regraft_process::failure::{Exit, Failure};
 use regraft_render::{Deployable, base_folders, deployable_at, deployable_folders, did_you_mean};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 /// Most folders that are built and listed. Each costs a build, and a dry run for each object.
 const MAX_CANDIDATES: usize = 100;
@@ -190,7 +191,10 @@ fn named_folder(sources: &Sources, path: &str) -> Result<Deployable, Failure> {
             .into_iter()
             .map(|folder| folder.path);
         let action = match below.find(|inner| is_within(inner, path)) {
-            Some(inner) => format!("name a folder below it, such as --path {inner}"),
+            Some(inner) => format!(
+                "name a folder below it, such as --path {}",
+                for_shell(Path::new(&inner))
+            ),
             None => ACTION.to_owned(),
         };
         let message = format!(
