@@ -262,7 +262,7 @@ impl Gate {
         check(
             &told,
             Ground::Unasked,
-            "before Namespace admitted-later is applied",
+            "until Namespace admitted-later is applied",
         );
     }
 

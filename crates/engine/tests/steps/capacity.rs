@@ -143,7 +143,7 @@ fn a_static_karpenter_pool_gets_a_page_that_names_its_replicas() {
 fn machines_that_never_came_get_a_page_and_no_more_replicas() {
     let mut world = filled(&machines("", 3), "7500Mi");
     world.wait(6);
-    assert_contains(&world.page(), "already asks for 3 nodes, and 2 exist");
+    assert_contains(&world.page(), "already asks for 3 nodes, but only 2 exist");
 }
 
 #[test]

@@ -584,7 +584,7 @@ fn a_build_that_differs_from_the_cluster_proves_nothing(team: &Team<'_>) {
     let incident = team.next_incident(&Value::Null);
     let guards = incident["plan"]["guards"].to_string();
     assert!(
-        incident["phase"] == "Proposed" && guards.contains("another `containers/main/image`"),
+        incident["phase"] == "Proposed" && guards.contains("a different `containers/main/image`"),
         "{incident}"
     );
 }

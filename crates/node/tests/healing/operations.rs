@@ -124,7 +124,7 @@ fn operations_respect_budgets_strangers_and_rights_and_a_revert_undoes_them() {
     let replace = json!({"replacePod": {"workload": {"name": "web"}, "pod": incarnation(&old)}});
     shop.write("replace", "shop", &replace);
     shop.person.publish("Replace the pod").unwrap();
-    shop.wait("replace", "Done", "has ended");
+    shop.wait("replace", "Done", "has terminated");
     shop.wait("drain", "Done", "is drained");
     let pods = shop.get("pods");
     let [successor] = pods["items"].as_array().unwrap().as_slice() else {
@@ -146,7 +146,7 @@ fn operations_respect_budgets_strangers_and_rights_and_a_revert_undoes_them() {
     shop.person.revert(&first).unwrap();
     shop.person.push().unwrap();
     for name in ["drain", "isolate", "same-name", "no-right"] {
-        shop.wait(name, "Undone", "no effect");
+        shop.wait(name, "Undone", "no longer has any effect");
     }
     assert_eq!(shop.get(&node_path)["spec"]["unschedulable"], Value::Null);
     assert_eq!(policies(), 0);

@@ -100,7 +100,7 @@ impl Stage {
             drill.ended().ok_or_else(|| drill.log_tail())
         });
         assert_eq!(ended.unwrap().code(), Some(1), "{}", drill.log_tail());
-        says(&drill.log_tail(), "TimedOut: the time ran out");
+        says(&drill.log_tail(), "TimedOut: the drill timed out");
         says(&drill.log_tail(), "reverted the fault");
         assert_eq!(self.kustomization(), KUSTOMIZATION);
     }

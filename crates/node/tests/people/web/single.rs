@@ -71,7 +71,10 @@ fn a_new_user_looks_at_once_and_acts_after_one_command() {
     let log = std::fs::read_to_string(member.log()).unwrap();
     let (_, secret) = link.trim().split_once('=').unwrap();
     assert!(log.contains(&format!("url={url}/")), "{log}");
-    assert!(!log.contains(secret) && !log.contains("cut off"), "{log}");
+    assert!(
+        !log.contains(secret) && !log.contains("stopping before it has answered"),
+        "{log}"
+    );
 }
 
 #[test]
