@@ -13,7 +13,7 @@ use regraft_model::{
     Application, BlobId, Commit, Edit, Fleet, Location, Revision, Severity, SourceFile, SourceTree,
     TreeId,
 };
-use regraft_render::{KUSTOMIZATIONS, configuration};
+use regraft_render::{KUSTOMIZATIONS, configuration, leaves_out};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -188,7 +188,18 @@ pub fn try_out(
                 revisions.source(parent, other)?,
                 revisions.source(edited, other)?,
             );
-            readers.push(Reader::of(other, &before, &after));
+            let reader = Reader::of(other, &before, &after);
+            // A link or a build may still read an excluded file, so the objects have the last word.
+            let is_excluded = request
+                .edits
+                .iter()
+                .all(|edit| !is_within(&edit.path, &other.path) || leaves_out(other, &edit.path));
+            let is_spared = is_excluded
+                && after.built.is_none()
+                && after.beyond.files.is_empty()
+                && reader.affected.is_empty()
+                && reader.breaks.is_none();
+            readers.extend((!is_spared).then_some(reader));
         } else if reads.is_partial && may_read(revisions, request, other) {
             possible_readers.push(other.name.clone());
         }

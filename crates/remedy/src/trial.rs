@@ -2,7 +2,7 @@
 
 use crate::case::{Case, Stop};
 use crate::edit::{diff_hash, restored_from};
-use crate::guards::{dangers, is_below};
+use crate::guards::{dangers, is_included};
 use crate::history::{self, Inputs, objects_of};
 use crate::hooks::without_hooks;
 use crate::revert::touched_objects;
@@ -137,7 +137,7 @@ impl<'a> Case<'a> {
         }
         let others = self.fleet.applications.values().filter(|other| {
             other.name != self.application.name
-                && edits.iter().any(|edit| is_below(&edit.path, &other.path))
+                && edits.iter().any(|edit| is_included(&edit.path, other))
         });
         let read = |other| {
             Some(Reader::of(

@@ -33,10 +33,15 @@ impl ContextServer {
     }
 
     /// What a member with these limits would make of the objects. It writes nothing.
-    pub(super) fn preview(&self, access: Access, objects: &[Object]) -> Vec<Preview> {
+    pub(super) fn preview(
+        &self,
+        access: Access,
+        conflicts: Conflicts,
+        objects: &[Object],
+    ) -> Vec<Preview> {
         let staged = objects.iter().map(|object| StagedObject {
             object: object.clone(),
-            conflicts: Conflicts::default(),
+            conflicts,
             leave: Vec::new(),
         });
         self.runtime

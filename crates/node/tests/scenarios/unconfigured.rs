@@ -149,7 +149,13 @@ fn the_user_sees_each_folder_before_anything_changes(home: &Home, plane: &Contro
     plane.kubectl(create).unwrap();
     let plan = home.refused(&["origin.git", "--path", "charts/wiki"], 5, "NotConfirmed");
     assert!(
-        plan.contains("ConfigMap blog") && !plan.contains("creates"),
+        plan.contains("refuses ConfigMap blog") && plan.contains("add --force-conflicts"),
+        "{plan}"
+    );
+    let forced = ["origin.git", "--path", "charts/wiki", "--force-conflicts"];
+    let plan = home.refused(&forced, 5, "NotConfirmed");
+    assert!(
+        plan.contains("changes ConfigMap blog (") && !plan.contains("refuses"),
         "{plan}"
     );
     let both = [

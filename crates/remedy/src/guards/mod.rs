@@ -27,7 +27,7 @@ pub(crate) use evidence::{
 pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};
 pub use rates::limit_ends_at;
 pub(crate) use rates::{lift_limits, propose_instead_of_waiting};
-pub(crate) use shared::{also_restored, is_below};
+pub(crate) use shared::{also_restored, is_below, is_included};
 pub use veto::{is_unwanted, unwanted_since};
 
 use crate::case::Case;

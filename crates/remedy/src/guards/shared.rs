@@ -346,7 +346,7 @@ fn shared_folders(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
         .filter(|other| {
             other.name != case.application.name && other.repository == case.application.repository
         })
-        .filter(|other| edits.iter().any(|edit| is_below(&edit.path, &other.path)))
+        .filter(|other| edits.iter().any(|edit| is_included(&edit.path, other)))
         .map(|other| other.name.as_str())
         .collect();
     if readers.is_empty() {
@@ -357,6 +357,11 @@ fn shared_folders(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
         Guard::SharedFiles,
         format!("the changed files are also read by {}", readers.join(", ")),
     )
+}
+
+/// Whether a file lies in an application's folder, and the application does not exclude it.
+pub(crate) fn is_included(path: &str, application: &regraft_model::Application) -> bool {
+    is_below(path, &application.path) && !regraft_render::leaves_out(application, path)
 }
 
 /// Whether a file lies in a directory; the empty path is the repository's root.

@@ -352,6 +352,15 @@ fn files_that_another_application_reads_are_left_to_a_person() {
 }
 
 #[test]
+fn an_application_at_the_root_does_not_read_the_folders_that_it_excludes() {
+    let mut scenario = Scenario::bad_release();
+    let mut root = application("cart", "");
+    root.hands_off.files = vec!["apps/storefront/**".to_owned()];
+    scenario.fleet.applications.insert(root.name.clone(), root);
+    Asked(Guard::SharedFiles).check(&scenario, Answer::Passed, "");
+}
+
+#[test]
 fn inputs_whose_repair_did_not_help_are_closed() {
     let asked = Asked(Guard::Ineffective);
     let mut scenario = Scenario::bad_release();

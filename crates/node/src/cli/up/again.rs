@@ -122,9 +122,9 @@ fn difference_of_folders(
         ));
     };
     let (_, fleet) = unconfigured::stored(folder)?;
-    Ok(args.folders.moves_any(&fleet)?.then(|| {
+    Ok(args.folders.changes_any(&fleet)?.then(|| {
         format!(
-            "deploys into a different namespace, which is set in {}",
+            "has Applications with another `namespace` or `conflicts`, in {}",
             folder.path.display()
         )
     }))

@@ -14,7 +14,7 @@ use regraft_config::{ConfigFolder, MemberConfig, Repository};
 use regraft_manifests::{Sources, errors};
 use regraft_model::Object;
 use regraft_model::access::Access;
-use regraft_model::config::{Application, CONFIG_FOLDER, Fleet, Mode};
+use regraft_model::config::{Application, CONFIG_FOLDER, Conflicts, Fleet, Mode};
 use regraft_model::deployer::Tool;
 use regraft_model::id::ApplicationName;
 use regraft_model::problem::Problem;
@@ -123,7 +123,12 @@ impl<'a> Cluster<'a> {
     ) -> Result<Effect, Failure> {
         let built = sources.render(application, None)?.objects;
         let objects: Vec<_> = built.into_iter().map(|built| built.object).collect();
-        Ok(self.compare(&application.path, &objects, application.access.clone()))
+        Ok(self.compare(
+            &application.path,
+            &objects,
+            application.access.clone(),
+            application.conflicts,
+        ))
     }
 
     fn compare_all(&self, candidates: &[Candidate]) -> Vec<Option<Effect>> {
@@ -136,9 +141,11 @@ impl<'a> Cluster<'a> {
                 .creates_namespace()
                 .then(|| candidate.namespace.clone());
             match &candidate.build {
-                Build::Objects(objects) => Some(self.compare(path, objects, access)),
+                Build::Objects(objects) => {
+                    Some(self.compare(path, objects, access, candidate.conflicts))
+                }
                 Build::NeedsDownloads | Build::Failed(_) => {
-                    Some(self.compare(path, &[], Access::default()))
+                    Some(self.compare(path, &[], Access::default(), candidate.conflicts))
                         .filter(|effect| effect.deployer.is_some())
                 }
             }
@@ -146,12 +153,18 @@ impl<'a> Cluster<'a> {
         candidates.iter().map(compare).collect()
     }
 
-    fn compare(&self, path: &str, objects: &[Object], access: Access) -> Effect {
+    fn compare(
+        &self,
+        path: &str,
+        objects: &[Object],
+        access: Access,
+        conflicts: Conflicts,
+    ) -> Effect {
         let created = access
             .creates_namespace
             .clone()
             .filter(|name| self.lacks_namespace(name));
-        let mut effect = Effect::new(&self.server.preview(access, objects));
+        let mut effect = Effect::new(&self.server.preview(access, conflicts, objects));
         if let Some(name) = created {
             effect.add_namespace(&name);
         }
@@ -368,6 +381,6 @@ fn configured_in_git() -> Failure {
     usage(
         "AlreadyConfigured",
         "the repository has a `.regraft/`, which decides what regraft deploys and in which mode",
-        "leave out --path, --namespace and --mode, and commit the change to the Applications there",
+        "leave out --path, --namespace, --force-conflicts and --mode, and commit the change to the Applications there",
     )
 }

@@ -25,10 +25,10 @@ const REPOSITORIES_TRIED: usize = 3;
 #[derive(Args, Default)]
 pub(super) struct AlongsideArgs {
     /// Read the repositories of their applications below this URL; run `up` again to add another
-    #[arg(long, value_name = "URL_PREFIX", help_heading = HEADING, conflicts_with_all = ["repository", "branch", "paths", "namespace"])]
+    #[arg(long, value_name = "URL_PREFIX", help_heading = HEADING, conflicts_with_all = ["repository", "branch", "paths", "namespace", "force_conflicts"])]
     pub(super) git: Option<String>,
     /// Allow downloads of charts and remote bases from below this URL; may be repeated
-    #[arg(long = "source", value_name = "URL", help_heading = HEADING, conflicts_with_all = ["repository", "branch", "paths", "namespace"])]
+    #[arg(long = "source", value_name = "URL", help_heading = HEADING, conflicts_with_all = ["repository", "branch", "paths", "namespace", "force_conflicts"])]
     sources: Vec<String>,
 }
 

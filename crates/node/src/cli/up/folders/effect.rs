@@ -17,12 +17,15 @@ const ARGO_CD_ANNOTATION: &str = "argocd.argoproj.io/tracking-id";
 #[derive(Default)]
 pub(in crate::cli::up) struct Effect {
     created: Vec<String>,
+    /// Each with its changed fields.
     changed: Vec<String>,
     unchanged: usize,
     missing_kinds: BTreeSet<String>,
     missing_namespaces: BTreeSet<String>,
     /// The objects that the server refuses for another reason, each with that reason.
     refused: Vec<(String, String)>,
+    /// Whether an object is refused because another client has set a field to another value.
+    has_conflicts: bool,
     /// The tool that already applies these objects.
     pub(in crate::cli::up) deployer: Option<Tool>,
 }
@@ -46,14 +49,18 @@ impl Effect {
                     NAMESPACE_MISSING => {
                         effect.missing_namespaces.insert(key.namespace.clone());
                     }
-                    _ => effect
-                        .refused
-                        .push((named(key), one_line(&failure.message))),
+                    reason => {
+                        effect.has_conflicts |= reason == "Conflict";
+                        effect
+                            .refused
+                            .push((named(key), one_line(&failure.message)));
+                    }
                 },
                 (None, Some(live), Some(applied)) if content(live) == content(applied) => {
                     effect.unchanged += 1;
                 }
-                (None, Some(_), _) => effect.changed.push(named(key)),
+                (None, Some(live), Some(applied)) => effect.changed.push(changes(live, applied)),
+                (None, Some(_), None) => effect.changed.push(named(key)),
                 (None, None, _) => effect.created.push(named(key)),
             }
         }
@@ -108,8 +115,10 @@ impl Effect {
         if !self.created.is_empty() {
             lines.push(format!("creates {}", listed(&self.created)));
         }
-        if !self.changed.is_empty() {
-            lines.push(format!("changes {}", listed(&self.changed)));
+        let changed = self.changed.iter().take(MAX_NAMED);
+        lines.extend(changed.map(|object| format!("changes {object}")));
+        if let Some(more @ 1..) = self.changed.len().checked_sub(MAX_NAMED) {
+            lines.push(format!("changes {}", counted(more, "more object")));
         }
         if self.unchanged > 0 {
             lines.push(format!(
@@ -128,6 +137,12 @@ impl Effect {
                 "cannot finish its sync: the cluster refuses {objects}"
             ));
             lines.push(format!("  {first}: {reason}"));
+        }
+        if self.has_conflicts {
+            lines.push(
+                "  To let Git overwrite the values that others have set, add --force-conflicts."
+                    .to_owned(),
+            );
         }
         lines
     }
@@ -149,6 +164,33 @@ fn content(object: &Object) -> Value {
         });
     }
     content
+}
+
+/// `Deployment web (image web:1 → web:2; replicas 1 → 2)`.
+fn changes(live: &Object, applied: &Object) -> String {
+    let name = named(&live.key());
+    let [before, after] = [live, applied].map(|object| [Object(content(object))]);
+    let images = images(live).into_iter().zip(images(applied));
+    let mut parts: Vec<_> = images
+        .filter(|(old, new)| old != new)
+        .map(|(old, new)| one_line(&format!("image {old} → {new}")))
+        .collect();
+    let fields = regraft_api::changed_objects(&before, &after).pop();
+    parts.extend(fields.and_then(|text| Some(text.split_once(": ")?.1.to_owned())));
+    if parts.is_empty() {
+        name
+    } else {
+        format!("{name} ({})", parts.join("; "))
+    }
+}
+
+fn images(object: &Object) -> Vec<&str> {
+    let containers = object.0["spec"]["template"]["spec"]["containers"].as_array();
+    containers
+        .into_iter()
+        .flatten()
+        .filter_map(|container| container["image"].as_str())
+        .collect()
 }
 
 fn named(key: &ObjectKey) -> String {

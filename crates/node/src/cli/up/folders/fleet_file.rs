@@ -2,7 +2,7 @@
 
 use super::{Candidate, names, shown};
 use crate::cli::up::plan::quoted;
-use regraft_model::config::{CONFIG_API_VERSION, Mode};
+use regraft_model::config::{CONFIG_API_VERSION, Conflicts, Mode};
 use std::collections::BTreeSet;
 
 /// The file's name below `.regraft/`.
@@ -36,6 +36,9 @@ pub(in crate::cli::up) fn applications(
         );
         if candidate.creates_namespace() {
             text += "  createNamespace: true\n";
+        }
+        if candidate.conflicts == Conflicts::Force {
+            text += "  conflicts: Force\n";
         }
         text += &format!("{MODE_FIELD}{mode}\n");
         if !candidate.folder.exclude.is_empty() {

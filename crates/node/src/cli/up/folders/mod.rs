@@ -15,7 +15,7 @@ use crate::cli::complain;
 use clap::Args;
 use regraft_manifests::{Sources, errors, of_spec};
 use regraft_model::Object;
-use regraft_model::config::Fleet;
+use regraft_model::config::{Conflicts, Fleet};
 use regraft_model::problem::Problem;
 use regraft_model::source::links::{is_within, resolved};
 use regraft_model::text::{counted, one_line};
@@ -39,6 +39,9 @@ pub(super) struct FolderArgs {
     /// The namespace for objects that do not specify one [default: the folder's own namespace, or `default`]
     #[arg(short, long, value_name = "NAME", help_heading = HEADING)]
     namespace: Option<String>,
+    /// Let Git overwrite values that kubectl or Helm set in existing objects [default: report such a conflict, and leave the object]
+    #[arg(long, help_heading = HEADING)]
+    force_conflicts: bool,
 }
 
 /// A folder, with the Application that it would become.
@@ -46,6 +49,7 @@ pub(super) struct Candidate {
     pub(super) folder: Deployable,
     pub(super) name: String,
     pub(super) namespace: String,
+    pub(super) conflicts: Conflicts,
     pub(super) build: Build,
 }
 
@@ -58,18 +62,18 @@ pub(super) enum Build {
 
 impl FolderArgs {
     pub(super) fn is_empty(&self) -> bool {
-        self.paths.is_empty() && self.namespace.is_none()
+        self.paths.is_empty() && self.namespace.is_none() && !self.force_conflicts
     }
 
     /// Whether these Applications have exactly the given folders and the given namespace.
     pub(super) fn agree_with(&self, fleet: &Fleet) -> Result<bool, Failure> {
-        let applications = || fleet.applications.values();
-        let deployed =
-            BTreeSet::from_iter(applications().map(|application| application.path.clone()));
-        let has_namespace =
-            |name: &String| applications().all(|application| application.namespace == *name);
-        Ok((self.paths.is_empty() || self.paths()? == deployed)
-            && self.namespace.as_ref().is_none_or(has_namespace))
+        let deployed = BTreeSet::from_iter(
+            fleet
+                .applications
+                .values()
+                .map(|application| application.path.clone()),
+        );
+        Ok((self.paths.is_empty() || self.paths()? == deployed) && !self.changes_any(fleet)?)
     }
 
     /// The folders of `--path` that none of these Applications deploys.
@@ -81,17 +85,20 @@ impl FolderArgs {
         Ok(paths)
     }
 
-    /// Whether `--namespace` would move one of these Applications.
-    pub(super) fn moves_any(&self, fleet: &Fleet) -> Result<bool, Failure> {
+    /// Whether `--namespace` or `--force-conflicts` would change one of these Applications.
+    pub(super) fn changes_any(&self, fleet: &Fleet) -> Result<bool, Failure> {
         let paths = self.paths()?;
         let mut named = fleet
             .applications
             .values()
             .filter(|application| paths.is_empty() || paths.contains(&application.path));
-        Ok(self
-            .namespace
-            .as_ref()
-            .is_some_and(|namespace| named.any(|application| application.namespace != *namespace)))
+        Ok(named.any(|application| {
+            let moves = self
+                .namespace
+                .as_ref()
+                .is_some_and(|namespace| application.namespace != *namespace);
+            moves || (self.force_conflicts && application.conflicts != Conflicts::Force)
+        }))
     }
 
     /// The folders of `--path` as Applications write them: `./apps/shop/` is `apps/shop`, and `.` is the empty path.
@@ -128,12 +135,7 @@ pub(super) fn candidates(sources: &Sources, args: &FolderArgs) -> Result<Vec<Can
     let mut candidates = Vec::new();
     for folder in folders {
         let name = names::of_folder(&repository, &folder.path);
-        candidates.push(Candidate::new(
-            sources,
-            folder,
-            name,
-            args.namespace.as_deref(),
-        )?);
+        candidates.push(Candidate::new(sources, folder, name, args)?);
     }
     Ok(candidates)
 }
@@ -211,8 +213,9 @@ impl Candidate {
         sources: &Sources,
         folder: Deployable,
         name: String,
-        namespace: Option<&str>,
+        args: &FolderArgs,
     ) -> Result<Self, Failure> {
+        let namespace = args.namespace.as_deref();
         let first = namespace.unwrap_or(BUILT_IN_NAMESPACES[0]);
         let mut build = Build::new(sources, &folder, &name, first)?;
         let namespace = match (&build, namespace) {
@@ -226,6 +229,11 @@ impl Candidate {
             folder,
             name,
             namespace,
+            conflicts: if args.force_conflicts {
+                Conflicts::Force
+            } else {
+                Conflicts::default()
+            },
             build,
         })
     }
@@ -322,7 +330,7 @@ pub(super) mod tests {
         let folder = folder_of(files);
         let args = FolderArgs {
             paths: paths.iter().map(|path| (*path).to_owned()).collect(),
-            namespace: None,
+            ..FolderArgs::default()
         };
         candidates(&Sources::read(folder.path())?, &args)
     }
