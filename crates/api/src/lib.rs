@@ -24,6 +24,7 @@ mod cluster;
 mod coverage;
 mod diff;
 mod gate;
+mod harm;
 mod history;
 mod incident;
 mod live;
@@ -71,6 +72,7 @@ pub use cluster::{
 pub use coverage::{Coverage, RepairLevel};
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
 pub use gate::{Awaited, ClusterGate, GateDocument, GateQuery, GateResult};
+pub use harm::harms;
 pub use history::{Arrival, FigureRow, HistoryDocument, ReleaseDocument, Releases};
 pub use incident::{
     CommitDocument, CommitLink, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, ListedIncident,

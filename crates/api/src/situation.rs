@@ -224,11 +224,7 @@ fn impact(view: &View, incident: &Incident, is_live: bool) -> Vec<ImpactRow> {
             let now = service.and_then(|service| service.impact.as_ref());
             let impact = now.or(blame.map(|blame| &blame.impact));
             let requests = match (now, impact, service) {
-                (Some(impact), ..) => in_words(
-                    impact,
-                    impact.size,
-                    ["fail", "answers", "gets", "fires", "logs"],
-                ),
+                (Some(impact), ..) => in_present_tense(impact),
                 (None, Some(impact), _) => in_words(
                     impact,
                     impact.peak.max(impact.size),
@@ -253,6 +249,15 @@ fn impact(view: &View, incident: &Incident, is_live: bool) -> Vec<ImpactRow> {
             })
         });
     rows.collect()
+}
+
+/// An impact that goes on, in a sentence.
+pub(crate) fn in_present_tense(impact: &Impact) -> String {
+    in_words(
+        impact,
+        impact.size,
+        ["fail", "answers", "gets", "fires", "logs"],
+    )
 }
 
 fn in_words(impact: &Impact, size: Ratio, [fail, answers, gets, fires, logs]: [&str; 5]) -> String {

@@ -495,6 +495,7 @@ export interface TargetRow {
   coverage?: Coverage | null;
   deployer?: DeployerDocument | null;
   failures: string[];
+  harm?: string | null;
   head: Revision | null;
   health: Health;
   heldBy?: string[];

@@ -54,6 +54,11 @@ export function TargetMessage({ of: target }: { of: TargetRow }) {
   return (
     <>
       {incident && <a href={path`/incidents/${incident}`}>Incident {incident}</a>}
+      {target.harm && (
+        <p>
+          <Words>{target.harm}</Words>
+        </p>
+      )}
       <p>
         <Words>{target.suspended || target.message || target.configuration || ""}</Words>
       </p>
@@ -61,7 +66,8 @@ export function TargetMessage({ of: target }: { of: TargetRow }) {
   );
 }
 
-/** Kubernetes calls a workload without pods progressing, however long it has none. */
+/** Kubernetes calls a workload healthy while its requests fail, and progressing however long it has no pods. */
 export function TargetHealth({ of }: { of: TargetRow }) {
-  return <State word={of.state === "failing" && of.health === "Progressing" ? "Failing" : of.health} />;
+  const isUnderstated = of.state === "failing" && of.health !== "Degraded" && of.health !== "Missing";
+  return <State word={isUnderstated ? "Failing" : of.health} />;
 }

@@ -79,7 +79,7 @@ impl Board {
         let items = rows.items.iter().filter_map(|targets| {
             let (state, worst) = *targets.first()?;
             Some(GridRow {
-                worst: TargetRow::new(view, worst, *state)?,
+                worst: self.target_row(view, worst, *state)?,
                 worst_count: targets.iter().filter(|(other, _)| other == state).count(),
                 target_count: targets.len(),
                 cells: cells(view, &worst.application, &columns.items, &states),

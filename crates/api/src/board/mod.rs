@@ -35,8 +35,9 @@ const ENDED_MAX: usize = 10;
 /// The order of all targets and incidents of one view.
 #[derive(Clone, Debug, Default)]
 pub struct Board {
-    /// Worst first, then by name.
+    /// Worst first, then those that harm users, then by name.
     targets: Vec<(TargetState, TargetKey)>,
+    harms: BTreeMap<TargetKey, String>,
     /// Open ones first, then ended ones that need attention, then the rest. Each group has its newest first.
     incidents: Vec<IncidentId>,
     needs_person: BTreeSet<IncidentId>,
@@ -93,16 +94,17 @@ impl Board {
         let mut applications: BTreeSet<&ApplicationName> = BTreeSet::new();
         let mut clusters: BTreeSet<&ClusterName> = BTreeSet::new();
         let mut targets = Vec::new();
-        let unavailable = unavailable_targets(view);
+        let harms = crate::harms(view);
         for (name, cluster) in target_names(view) {
             let key = TargetKey::new(name, cluster);
             let status = view.statuses.get(&key);
             let (health, sync) = status.map_or((Health::Unknown, SyncState::Unknown), |it| {
                 (it.health, it.sync.state)
             });
-            let state = match TargetState::of(status) {
-                TargetState::Progressing if unavailable.contains(&key) => TargetState::Failing,
-                state => state,
+            let state = if harms.contains_key(&key) {
+                TargetState::Failing
+            } else {
+                TargetState::of(status)
             };
             *counts.states.entry(state).or_default() += 1;
             *counts.health.entry(health.as_str()).or_default() += 1;
@@ -112,7 +114,7 @@ impl Board {
             targets.push((state, key));
         }
         // Stable: the names are in order already.
-        targets.sort_by_key(|(state, _)| *state);
+        targets.sort_by_cached_key(|(state, key)| (*state, !harms.contains_key(key)));
         (counts.applications, counts.clusters) = (applications.len(), clusters.len());
         counts.targets = targets.len();
         let mut incidents: Vec<&Incident> = view.incidents.values().collect();
@@ -124,6 +126,7 @@ impl Board {
         });
         Self {
             targets,
+            harms,
             incidents: incidents.iter().map(|it| it.id.clone()).collect(),
             needs_person,
             counts,
@@ -154,22 +157,6 @@ impl Board {
             suspensions: view.suspensions.values().cloned().collect(),
         }
     }
-}
-
-/// The targets that lack pods without a commit, for long enough to have an incident. Kubernetes only calls them progressing.
-fn unavailable_targets(view: &View) -> BTreeSet<TargetKey> {
-    let class = regraft_model::SignalClass::Unavailable;
-    let incidents = view.incidents.values();
-    let live = incidents.filter(|incident| {
-        incident.class.signal() == Some(class)
-            && (incident.is_open()
-                || crate::unresolved(view, incident) == Some(crate::Unresolved::Failing))
-    });
-    live.flat_map(|incident| {
-        let clusters = incident.signals.keys();
-        clusters.map(|cluster| TargetKey::new(&incident.application, cluster))
-    })
-    .collect()
 }
 
 /// Proposals without an approval, and blocked or unresolved incidents. One cause of an application is listed once, and not while

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 words! {
     /// Health and sync state of a target in one word, worst first.
     pub enum TargetState {
-        /// An object is degraded, or a workload has a confirmed failure.
+        /// Its users suffer, an object is degraded, or a workload has a confirmed failure.
         Failing => "failing",
         /// It cannot go on without a person or a commit.
         Blocked => "blocked",
@@ -43,6 +43,9 @@ pub struct TargetRow {
     pub target: ApplicationDocument,
     /// How it stands.
     pub state: TargetState,
+    /// How it fails its users, in a sentence. Its `health` may still be `Healthy`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub harm: Option<String>,
 }
 
 /// Which targets are wanted.
@@ -93,24 +96,28 @@ impl TargetState {
     }
 }
 
-impl TargetRow {
-    pub(super) fn new(view: &View, key: &TargetKey, state: TargetState) -> Option<Self> {
+impl Board {
+    pub(super) fn target_row(
+        &self,
+        view: &View,
+        key: &TargetKey,
+        state: TargetState,
+    ) -> Option<TargetRow> {
         let retiring = || Some(&view.retiring.get(&key.application)?.application);
         let application = view.application(&key.application).or_else(retiring)?;
         let incidents = incidents_of(view, &key.application);
-        Some(Self {
+        Some(TargetRow {
             target: target(view, application, key, &incidents),
             state,
+            harm: self.harms.get(key).cloned(),
         })
     }
-}
 
-impl Board {
     /// A page of targets, worst first.
     #[must_use]
     pub fn targets(&self, view: &View, filter: &TargetFilter, window: Window) -> Page<TargetRow> {
         window.page(self.matching(filter), |(state, key)| {
-            TargetRow::new(view, key, *state)
+            self.target_row(view, key, *state)
         })
     }
 

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 mod grid;
+mod harm;
 mod path;
 
 use regraft_api::{
