@@ -140,6 +140,7 @@ scenario("a story shows alerts and built objects, and no plot without metrics", 
   await sees(card(page, "Why regraft believes this"), MARKUP);
   await page.getByRole("row", { name: /^Failed requests .*0\.4%.*35%$/ }).waitFor();
   assert.equal(await link(page, /^Pull request #412/).getAttribute("href"), "https://git.example.com/pulls/412");
+  assert.equal(await link(card(page, "Summary"), /^#412/).getAttribute("href"), "https://git.example.com/pulls/412");
   assert.equal(await page.locator(".plot").count(), 0);
   await inspect(page, "incident-viewer");
   await page.unrouteAll({ behavior: "wait" });

@@ -75,6 +75,7 @@ scenario("errors are plotted in percent, and no label touches a plot or another 
   await signIn(page, "viewer", `/incidents/${(await incidentOf("storefront")).id}`);
   await page.getByRole("img", { name: /^Errors from .*: 35%\. / }).waitFor();
   await sees(page.getByRole("figure", { name: "Errors" }), "35%");
+  await sees(page.getByRole("figure", { name: "Errors" }), "recent average");
   await sees(page.getByRole("list", { name: "Marks in the plots" }), "Repair committed");
   await page.locator(".pins .pin").first().waitFor();
   await assertApart(page, ".pins .pin, .marks li", "canvas, .pins .pin");

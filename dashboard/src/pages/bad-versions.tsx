@@ -29,7 +29,7 @@ export function BadVersionsPage() {
   const reading = useDocument<PageOfBadVersionRow>(withQuery("/api/bad-versions", { search, offset: parameter("offset") }));
   const empty = search
     ? "No bad version matches. Change the search."
-    : "No version is marked as bad. regraft marks one after reverting it has ended a failure.";
+    : "No version is marked as bad. When a rollback ends a failure, regraft marks the version that it removed.";
   return (
     <Page title="Bad versions" below="Images and charts that failed and were reverted. regraft warns you if one comes back.">
       <Card

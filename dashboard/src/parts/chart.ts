@@ -11,6 +11,12 @@ const FONT_PX = 11;
 const DRAG_MIN_PX = 8;
 /** Room above the highest value, as a factor. */
 const HEADROOM = 1.2;
+/** The distances between time labels. uPlot's own jump from one minute to five, which leaves a phone a single label. */
+const TIME_TICKS_MS = [
+  ...[1, 2, 5, 10, 15, 30].map((seconds) => seconds * 1000),
+  ...[1, 2, 3, 5, 10, 15, 30].map((minutes) => minutes * 60_000),
+  ...[1, 2, 3, 6, 12, 24, 48, 168].map((hours) => hours * 3_600_000),
+];
 
 export interface Mark {
   at: number;
@@ -72,7 +78,7 @@ export function chart(parent: HTMLElement, { format, ticks, axisMin = 0 }: Unit,
       },
     },
     axes: [
-      { ...axis, size: 24, space: 64, grid: { show: false }, values: (_, all) => clocks(all) },
+      { ...axis, size: 24, space: 64, incrs: TIME_TICKS_MS, grid: { show: false }, values: (_, all) => clocks(all) },
       {
         ...axis,
         ...(ticks && { incrs: ticks }),

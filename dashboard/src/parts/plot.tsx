@@ -5,7 +5,7 @@ import { type Chart, type Course, chart, type Mark, type Pin } from "./chart";
 import type { ShownMetric } from "./errors";
 import { type Period, setPeriod } from "./period";
 import { Clock, clockOf, minuteOf } from "./time";
-import { range, type Unit, unitOf } from "./units";
+import { AVERAGES_NOTE, isAverage, range, type Unit, unitOf } from "./units";
 
 /** A point holds the highest and the lowest value of this much time, from its moment on. */
 export const STEP_MS = 300_000;
@@ -46,6 +46,7 @@ export function Plots({ metrics, period, marks, now }: PlotsProps) {
           <Plot key={metric.name} metric={metric} course={{ ...course, marks: course.marks.map(numbered) }} />
         ))}
       </div>
+      {metrics.some(({ name }) => isAverage(name)) && <p class="note">{AVERAGES_NOTE}</p>}
     </>
   );
 }
@@ -66,6 +67,7 @@ function Plot({ metric, course }: { metric: ShownMetric; course: Course }) {
   useEffect(() => drawn?.show(course), [drawn, course]);
   const point = pointed === null ? undefined : course.points[pointed];
   const { value, usual } = point ?? metric;
+  const latest = isAverage(metric.name) ? "recent average" : "latest";
   return (
     <figure class="plot">
       <figcaption>
@@ -73,7 +75,7 @@ function Plot({ metric, course }: { metric: ShownMetric; course: Course }) {
           <strong>{unit.title}</strong> {unit.scope}
         </span>
         <span>
-          {point ? minuteOf(point.at) : "now"} <strong>{value === null ? "–" : unit.format(value)}</strong>
+          {point ? minuteOf(point.at) : latest} <strong>{value === null ? "–" : unit.format(value)}</strong>
           {usual && ` · normal ${range(usual, unit.format)}`}
         </span>
       </figcaption>

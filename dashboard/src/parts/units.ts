@@ -58,6 +58,16 @@ const UNITS = new Map<string, Unit>([
   ["nodeLostPackets", { title: "Node lost packets", scope: "errors and drops, worst node", format: rate }],
 ]);
 
+/** The metrics that are read at one moment. Every other known metric is a rate over a few samples. */
+const GAUGES = ["memory", "memoryShare", "pods"];
+
+export const AVERAGES_NOTE =
+  "Rates and latency are averages over the last three sampling intervals, so they lag a sudden change.";
+
+export function isAverage(metric: string): boolean {
+  return UNITS.has(metric) && !GAUGES.includes(metric);
+}
+
 export function unitOf(metric: string): Unit {
   return UNITS.get(metric) ?? { title: metric, scope: "", format: plain };
 }

@@ -14,7 +14,7 @@ import { Card } from "../../parts/page";
 import type { Column } from "../../parts/table";
 import { count, sentence, Words } from "../../parts/text";
 import { Clock, now } from "../../parts/time";
-import { unitOf } from "../../parts/units";
+import { isAverage, unitOf } from "../../parts/units";
 import { Events, type Place } from "./inspector";
 import { Tree } from "./tree";
 
@@ -94,7 +94,7 @@ function metricColumn(metric: string): Column<ServiceDocument> {
     const found = withErrorRate(service.metrics).find((it) => it.name === metric);
     return found ? format(found.value) : null;
   };
-  return { title, kind: "value", cell };
+  return { title: isAverage(metric) ? `${title} (average)` : title, kind: "value", cell };
 }
 
 /** A comparison costs dry runs in the cluster, so it waits for a click. */

@@ -6,11 +6,16 @@ import { OwnWords } from "../../parts/text";
 
 const COLUMNS: Column<TargetRow>[] = [
   { title: "Cluster", kind: "name", cell: (row) => row.cluster },
-  { title: "Detects", kind: "value", cell: (row) => row.coverage?.notices.join(", ") || "nothing: it has no pods" },
+  { title: "Detects", kind: "value", cell: (row) => row.coverage?.notices.join(", ") || `nothing: ${whyBlind(row)}` },
   { title: "Reverts", kind: "value", cell: (row) => row.coverage?.reverts },
   { title: "Scaling, limits, restarts", kind: "value", cell: (row) => row.coverage?.adjusts },
   { title: "Next step", kind: "text", cell: (row) => <OwnWords>{row.coverage?.next ?? ""}</OwnWords> },
 ];
+
+function whyBlind({ sync, health, workloads }: TargetRow): string {
+  const isSeen = sync !== "Unknown" && sync !== "Unreachable" && health !== "Unknown";
+  return isSeen && workloads === 0 ? "it has no pods" : "regraft cannot see it in this cluster";
+}
 
 export function CoverageTable({ rows }: { rows: TargetRow[] }) {
   const reported = rows.filter((row) => row.coverage);

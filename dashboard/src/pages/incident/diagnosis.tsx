@@ -69,7 +69,7 @@ function Weighed({ hypothesis: it }: { hypothesis: Hypothesis }) {
 export function Ladder({ story: { rung, attempts = [], repair, hindsight } }: { story: Story }) {
   const Section = attempts.length > 0 || hindsight?.grade === "wrong" ? Card : Fold;
   return (
-    <Section title="Steps taken" tools={`Strongest step: ${rung}`}>
+    <Section title="Steps taken" tools={`Latest step: ${rung}`}>
       <ol class="chain" aria-label="Steps, from the mildest to the strongest">
         {RUNGS.map((it) => (
           <li key={it} aria-current={it === rung ? "step" : undefined}>

@@ -72,8 +72,8 @@ function Sections({ incident }: { incident: IncidentDetail }) {
       <div class="columns">
         <div>
           <Reasons account={story.account} />
-          {story.repair && <RepairCard repair={story.repair} />}
           <Suspects commits={story.suspects} />
+          {story.repair && <RepairCard repair={story.repair} />}
           <Evidence seen={story.seen} />
           {story.diagnosis && <Diagnosis causes={story.diagnosis} />}
           <Ladder story={story} />
@@ -94,22 +94,36 @@ function Summary({ incident: { story, pullRequest, situation } }: { incident: In
   const told = (text: string) => text && <OwnWords>{sentence(text)}</OwnWords>;
   // A plain proposal waits for the same commands that its next step names.
   const detail = story.canApprove && story.timeline[story.timeline.length - 1]?.reason === "Proposed" ? "" : story.detail;
+  const culprits = story.suspects.flatMap(({ revision, link }) => (link?.pullRequest ? [{ revision, link }] : []));
+  // The veto of a committed repair has more to say than its command.
+  const repeatsVeto = story.canApprove && story.next.includes("`regraft veto ");
   return (
     <Card title="Summary" class="summary" tools={<TeamLinks links={situation.links ?? []} />}>
       <Facts
         of={{
           "What happened": story.why && <Words>{story.why}</Words>,
+          "Suspect change":
+            culprits.length > 0 &&
+            culprits.map(({ revision, link }) => (
+              <p key={revision}>
+                <OutsideLink url={link.url}>
+                  #{link.pullRequest} {link.title}
+                </OutsideLink>
+              </p>
+            )),
           Experiment: story.experiment && <Words>{story.experiment}</Words>,
           Decision: story.repair && <OwnWords>{story.repair.decidedBy}</OwnWords>,
           [story.endedAt ? "Outcome" : "Status"]: story.endedAt ? detail && <Words>{detail}</Words> : told(detail),
-          "Pull request": pullRequest && (
+          Repair: pullRequest && (
             <OutsideLink url={pullRequest.url}>
               {story.canApprove ? "Review" : "See"} pull request #{pullRequest.number}
             </OutsideLink>
           ),
           "Next step": told(story.next),
           "Acknowledged by": story.acknowledgedBy,
-          [story.outcome === "Vetoed" ? "Veto" : "If you disagree"]: story.repair && <OwnWords>{story.repair.forbid}</OwnWords>,
+          [story.outcome === "Vetoed" ? "Veto" : "If you disagree"]: story.repair && !repeatsVeto && (
+            <OwnWords>{story.repair.forbid}</OwnWords>
+          ),
         }}
       />
     </Card>
