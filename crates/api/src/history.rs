@@ -1,7 +1,7 @@
 //! The releases of an application in all its clusters.
 
 use crate::CommitDocument;
-use regraft_model::figures::{percent, with_unit};
+use regraft_model::figures::with_unit;
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
 use regraft_model::measure::Metric;
 use regraft_model::text::counted;
@@ -270,10 +270,11 @@ fn rows(comparison: &Comparison) -> impl Iterator<Item = FigureRow> {
     rows.filter(|row| !row.before.is_empty() || !row.after.is_empty())
 }
 
+/// The share has one decimal and is rounded down, because a fall from 99.9% to 98.6% is fourteen times the errors.
 fn successes(figures: &Figures) -> Option<String> {
     let requests = figures.requests.filter(|requests| *requests > 0)?;
-    let share = figures.successes? as f64 / requests as f64;
-    Some(format!("{} of {requests}", percent(share)))
+    let per_mille = figures.successes?.saturating_mul(1000) / requests;
+    Some(format!("{}% of {requests}", per_mille as f64 / 10.0))
 }
 
 fn duration(micros: u32) -> String {
@@ -323,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_successes_is_written_like_every_other_share() {
+    fn a_share_of_successes_has_one_decimal_and_is_rounded_down() {
         let share = |ok| {
             let (requests, successes) = (Some(2000), Some(ok));
             super::successes(&Figures {
@@ -333,6 +334,8 @@ mod tests {
             })
         };
         assert_eq!(share(701).unwrap(), "35% of 2000");
-        assert_eq!(share(1999).unwrap(), "99% of 2000");
+        assert_eq!(share(1999).unwrap(), "99.9% of 2000");
+        assert_eq!(share(1973).unwrap(), "98.6% of 2000");
+        assert_eq!(share(2000).unwrap(), "100% of 2000");
     }
 }

@@ -1,14 +1,22 @@
 //! Describes what a release changed, from its manifests and those of the release before.
 //!
-//! Guarantees: no text value appears except resource quantities, and of a Secret or a decrypted object only its name.
+//! Guarantees: no text value appears except resource quantities, images, and settings that are a short number or a switch.
+//! Of a Secret or a decrypted object only the name appears.
 
 use regraft_model::text::{counted, one_line, redact_value};
+use regraft_model::version::Version;
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most fields of one object that are listed; the rest are counted.
 const MAX_FIELDS: usize = 3;
+/// Most digits of a setting that is shown. That is enough for a port; a longer number could be an account or a key.
+const MAX_SETTING_DIGITS: usize = 5;
+/// The units that may follow the number of a setting.
+const UNITS: [&str; 9] = ["", "%", "ms", "s", "m", "h", "Ki", "Mi", "Gi"];
+/// Parts of a name under which even a short number may be a secret, beyond those that `redact_value` knows.
+const SECRET_NUMBERS: [&str; 8] = ["pin", "key", "code", "otp", "cvv", "salt", "seed", "auth"];
 
 /// A field that differs. An element of a list is in the path by its name, or else by its index.
 struct Difference<'a> {
@@ -19,7 +27,7 @@ struct Difference<'a> {
 
 /// One entry for each object that differs: `Deployment web: replicas 2 → 4`, `added ConfigMap flags`.
 ///
-/// Images are left out, because a release lists them as versions. Changes of labels and annotations come last.
+/// An image is left out if the release lists it as a new version. Changes of labels and annotations come last.
 #[must_use]
 pub fn changed_objects(before: &[Object], after: &[Object]) -> Vec<String> {
     let (before, after) = (by_key(before), by_key(after));
@@ -31,11 +39,13 @@ pub fn changed_objects(before: &[Object], after: &[Object]) -> Vec<String> {
             (None, _) => changes.push(format!("added {name}")),
             (_, None) => changes.push(format!("deleted {name}")),
             (Some(old), Some(new)) if old == new => {}
-            (Some(old), Some(new)) if is_secret(old) || is_secret(new) => changes.push(name),
+            (Some(old), Some(new)) if is_secret(old) || is_secret(new) => {
+                changes.push(format!("changed {name}"))
+            }
             (Some(old), Some(new)) => {
                 let mut differences = Vec::new();
                 compare(&mut Vec::new(), (&old.0, &new.0), &mut differences);
-                differences.retain(|difference| !difference.is_image());
+                differences.retain(|difference| !difference.is_new_version());
                 differences.sort_by_key(Difference::is_metadata);
                 let text = format!("{name}: {}", fields(&differences));
                 match differences.first() {
@@ -142,6 +152,13 @@ impl Difference<'_> {
         self.steps() == ["image"] && self.path.iter().any(|step| step.ends_with("ontainers"))
     }
 
+    /// A moving tag such as `latest` is no version, and neither is a new digest behind the same tag.
+    fn is_new_version(&self) -> bool {
+        let [before, after] =
+            [self.before, self.after].map(|image| image.as_str().and_then(Version::of_image));
+        self.is_image() && after.is_some() && after != before
+    }
+
     fn is_metadata(&self) -> bool {
         self.path.iter().any(|step| step == "metadata")
     }
@@ -152,11 +169,17 @@ impl Difference<'_> {
         let name = match steps[..] {
             ["resources", "limits", resource] => format!("{resource} limit"),
             ["resources", "requests", resource] => format!("{resource} request"),
-            ["env", variable, ..] => return format!("env {variable}"),
-            ["data" | "binaryData", key] => return key.to_owned(),
-            [list @ ("args" | "command"), ..] => return list.to_owned(),
+            ["env", variable] => return self.with_verb(&format!("env {variable}")),
+            ["env", variable, "value"] => return self.setting(&format!("env {variable}")),
+            ["env", variable, ..] => return format!("changed env {variable}"),
+            ["data", key] if self.before.is_string() && self.after.is_string() => {
+                return self.setting(key);
+            }
+            ["data" | "binaryData", key] => return self.with_verb(key),
+            [list @ ("args" | "command"), _, ..] => return format!("changed {list}"),
+            _ if self.is_image() => return self.image(),
             _ if is_number(self.before) || is_number(self.after) => steps.join("."),
-            _ => return steps.join("."),
+            _ => return self.with_verb(&steps.join(".")),
         };
         let [before, after] = [self.before, self.after].map(|value| match value {
             Value::Null => "unset".to_owned(),
@@ -166,6 +189,46 @@ impl Difference<'_> {
         });
         format!("{name} {before} → {after}")
     }
+
+    fn with_verb(&self, name: &str) -> String {
+        match (self.before, self.after) {
+            (Value::Null, _) => format!("added {name}"),
+            (_, Value::Null) => format!("removed {name}"),
+            _ => format!("changed {name}"),
+        }
+    }
+
+    /// A variable or a key of a `ConfigMap`, with its values only if neither can be a secret.
+    fn setting(&self, name: &str) -> String {
+        match (self.before.as_str(), self.after.as_str()) {
+            (Some(before), Some(after))
+                if is_harmless(name, before) && is_harmless(name, after) =>
+            {
+                format!("{name} {before} → {after}")
+            }
+            _ => format!("changed {name}"),
+        }
+    }
+
+    fn image(&self) -> String {
+        let images = [self.before, self.after]
+            .map(|image| image.as_str().map(|text| redact_value("image", text)));
+        match images {
+            [Some(before), Some(after)] if before != after => format!("image {before} → {after}"),
+            _ => self.with_verb("image"),
+        }
+    }
+}
+
+/// Whether a setting is a switch or a short number, under a name that suggests no secret.
+fn is_harmless(name: &str, value: &str) -> bool {
+    let unit = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let digits = value.len() - unit.len();
+    let is_number = (1..=MAX_SETTING_DIGITS).contains(&digits) && UNITS.contains(&unit);
+    let lower = name.to_ascii_lowercase();
+    (is_number || matches!(value, "true" | "false" | "on" | "off"))
+        && !SECRET_NUMBERS.iter().any(|part| lower.contains(part))
+        && redact_value(name, value) == value
 }
 
 #[cfg(test)]
@@ -214,7 +277,7 @@ mod tests {
                 web(2, probe(81)),
                 "readinessProbe.httpGet.port 80 → 81",
             ),
-            (web(2, json!({})), web(2, probe(81)), "readinessProbe"),
+            (web(2, json!({})), web(2, probe(81)), "added readinessProbe"),
         ] {
             check(&[before], &[after], &format!("Deployment web: {expected}"));
         }
@@ -225,7 +288,7 @@ mod tests {
         check(
             &[web(2, json!({})), data("ConfigMap", "1")],
             &[web(2, json!({"image": "web:2"})), data("ConfigMap", "2")],
-            "ConfigMap settings: POOL",
+            "ConfigMap settings: POOL 1 → 2",
         );
         check(
             &[data("ConfigMap", "1")],
@@ -235,17 +298,56 @@ mod tests {
     }
 
     #[test]
+    fn an_image_that_is_no_version_is_listed() {
+        check(
+            &[web(2, json!({}))],
+            &[web(4, json!({"image": "web:latest"}))],
+            "Deployment web: replicas 2 → 4, image web:1 → web:latest",
+        );
+    }
+
+    #[test]
+    fn a_setting_has_its_values_unless_they_may_be_secret() {
+        for (name, before, after, expected) in [
+            ("POOL", "20", "2", "env POOL 20 → 2"),
+            ("TIMEOUT", "1.5s", "200ms", "env TIMEOUT 1.5s → 200ms"),
+            ("CACHE", "true", "false", "env CACHE true → false"),
+            ("DB", "20", "hunter2", "changed env DB"),
+            ("ACCOUNT", "123456", "2", "changed env ACCOUNT"),
+            ("DB_PASSWORD", "1234", "4321", "changed env DB_PASSWORD"),
+            ("ADMIN_PIN", "1234", "4321", "changed env ADMIN_PIN"),
+        ] {
+            let with = |value: &str| web(2, json!({"env": [{"name": name, "value": value}]}));
+            check(
+                &[with(before)],
+                &[with(after)],
+                &format!("Deployment web: {expected}"),
+            );
+        }
+    }
+
+    #[test]
     fn no_text_value_is_shown() {
+        check(
+            &[data("ConfigMap", "a")],
+            &[data("ConfigMap", "b")],
+            "ConfigMap settings: changed POOL",
+        );
+        check(
+            &[data("Secret", "1")],
+            &[data("Secret", "2")],
+            "changed Secret settings",
+        );
         check(
             &[data("Secret", "a")],
             &[data("Secret", "b")],
-            "Secret settings",
+            "changed Secret settings",
         );
         let settings = json!({"env": [{"name": "DB", "value": "hunter2"}], "args": ["hunter2"]});
         check(
             &[web(2, json!({}))],
             &[web(2, settings)],
-            "Deployment web: args, env DB",
+            "Deployment web: added args, added env DB",
         );
     }
 }
