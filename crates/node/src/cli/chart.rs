@@ -11,6 +11,8 @@ const MARGIN: usize = 10;
 /// Widest and narrowest drawing.
 const COLUMNS_MAX: usize = 84;
 const COLUMNS_MIN: usize = 20;
+/// The past is at least so many times as long as the forecast, which would otherwise fill the chart of a new service.
+const PAST_TO_FORECAST: usize = 4;
 
 const VALUE: char = '•';
 const UNUSUAL: char = '●';
@@ -25,7 +27,10 @@ struct Column {
 
 /// The lines of a drawing; none for a metric without a course.
 pub(super) fn chart(metric: &MetricDocument, width: Width) -> Vec<String> {
-    let points = &metric.course;
+    let course = &metric.course;
+    let newest = course.iter().rposition(|point| point.value.is_some());
+    let past = newest.map_or(course.len(), |index| index + 1);
+    let points = &course[..course.len().min(past + past / PAST_TO_FORECAST)];
     let Some((first, last)) = points.first().zip(points.last()) else {
         return Vec::new();
     };
@@ -34,7 +39,13 @@ pub(super) fn chart(metric: &MetricDocument, width: Width) -> Vec<String> {
         _ => COLUMNS_MAX,
     };
     let each = points.len().div_ceil(room.clamp(COLUMNS_MIN, COLUMNS_MAX));
-    let columns: Vec<Column> = points.chunks(each).map(column).collect();
+    // A few points take several columns each, so that the times fit below them.
+    let repeats = (COLUMNS_MIN / points.len()).max(1);
+    let columns: Vec<Column> = points
+        .chunks(each)
+        .flat_map(|chunk| std::iter::repeat_n(chunk, repeats))
+        .map(column)
+        .collect();
     let highs = columns
         .iter()
         .flat_map(|it| it.value.into_iter().chain(it.usual.map(|(_, high)| high)));
@@ -75,7 +86,7 @@ fn column(points: &[PointDocument]) -> Column {
     }
 }
 
-/// The time of the first column, and where now is.
+/// The times of the first and the last column, and where now is if that fits between them.
 fn times(first: &PointDocument, last: &PointDocument, columns: &[Column]) -> String {
     let clock = |point: &PointDocument| {
         let text = point.at.to_rfc3339();
@@ -86,6 +97,10 @@ fn times(first: &PointDocument, last: &PointDocument, columns: &[Column]) -> Str
     let (start, end) = (clock(first), clock(last));
     let before = now.saturating_sub(start.len() + 1);
     let after = (columns.len() - now).saturating_sub(end.len() + 3);
+    if before == 0 || after == 0 {
+        let gap = columns.len().saturating_sub(start.len() + end.len()).max(1);
+        return format!("{:>MARGIN$}  {start}{:gap$}{end} UTC", "", "");
+    }
     format!(
         "{:>MARGIN$}  {start}{:before$}now{:after$}{end} UTC",
         "", "", ""
@@ -124,6 +139,27 @@ mod tests {
             0 │                                                        
                00:00                                         now 13:55 UTC
         ");
+    }
+
+    #[test]
+    fn a_few_minutes_fill_the_chart_and_its_times_stay_apart() {
+        let point = |step: i64| PointDocument {
+            at: Timestamp(step * 300_000),
+            value: (step < 2).then_some(60.0),
+            usual: None,
+            unusual: false,
+            lowest: None,
+        };
+        let metric = MetricDocument {
+            name: Metric::Requests,
+            value: 60.0,
+            usual: None,
+            course: (0..26).map(point).collect(),
+            samples: vec![],
+        };
+        let lines = chart(&metric, Width::Columns(80));
+        assert_eq!(lines[0].matches(VALUE).count(), COLUMNS_MIN);
+        assert_eq!(lines[ROWS].trim(), "00:00          00:05 UTC");
     }
 
     #[test]

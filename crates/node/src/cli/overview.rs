@@ -4,8 +4,8 @@ use super::listing::{self, Look};
 use super::page::Page;
 use super::table::or_dash;
 use regraft_api::{
-    ApplicationDocument, ApplicationStory, ClusterStory, ListedIncident, ObjectsDocument,
-    ReportDocument, StatusDocument, Unresolved, after_colon, age,
+    ApplicationDocument, ApplicationStory, ClusterStory, ListedIncident, ObjectDocument,
+    ObjectsDocument, ReportDocument, StatusDocument, Unresolved, after_colon, age,
 };
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
@@ -13,12 +13,16 @@ use regraft_model::problem::{Problem, Severity};
 use regraft_model::text::{SubjectError, counted, quoted, without_repeats};
 use regraft_model::time::Timestamp;
 use regraft_state::record::Subject;
+use std::collections::BTreeMap;
 
 /// Open and unresolved incidents are all shown; of the others only the newest so many.
 const ENDED_INCIDENTS_SHOWN: usize = 3;
 
 /// Objects of an application in one cluster: more are counted.
 const OBJECTS_SHOWN: usize = 20;
+
+/// Most objects with the same problem that each get a row. A larger group gets one row, and the rest is counted.
+const MAX_ALIKE_OBJECTS: usize = 3;
 
 /// Applications in trouble that `status` lists: more are counted. One lost cluster may have thousands.
 const APPLICATIONS_SHOWN: usize = 50;
@@ -278,19 +282,53 @@ fn objects(out: &mut Page, objects: &ObjectsDocument, look: Look) {
         out.line(&format!("  regraft cannot list the objects: {why}"));
         return;
     }
-    let shown: Vec<_> = objects
-        .objects
-        .iter()
-        .take(OBJECTS_SHOWN)
-        .cloned()
-        .collect();
-    let more = objects.objects.len() - shown.len();
+    let (mut shown, repeats) = without_alike(&objects.objects);
+    let more = shown.split_off(shown.len().min(OBJECTS_SHOWN)).len();
     if !shown.is_empty() {
         out.indented(&listing::objects(shown, look.indented()));
+    }
+    for line in &repeats {
+        out.line(line);
     }
     if more > 0 {
         out.line(&format!("  and {more} more; `-o json` lists them all"));
     }
+}
+
+/// Keeps the first of many objects with the same problem, and gives a line for each such group that counts the others.
+fn without_alike(objects: &[ObjectDocument]) -> (Vec<ObjectDocument>, Vec<String>) {
+    let problem = |object: &ObjectDocument| {
+        (
+            object.health.to_string(),
+            object.reason.clone(),
+            object.message.clone(),
+        )
+    };
+    let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    for (index, object) in objects.iter().enumerate() {
+        if object.health != Health::Healthy {
+            groups.entry(problem(object)).or_default().push(index);
+        }
+    }
+    let (mut kept, mut lines) = (Vec::new(), Vec::new());
+    for (index, object) in objects.iter().enumerate() {
+        match groups.get(&problem(object)) {
+            Some(group) if group.len() > MAX_ALIKE_OBJECTS => {
+                if group.first() == Some(&index) {
+                    kept.push(object.clone());
+                    lines.push(format!(
+                        "  {} more objects are {} like {} {}; `-o json` lists them",
+                        group.len() - 1,
+                        object.health,
+                        object.kind,
+                        object.name
+                    ));
+                }
+            }
+            _ => kept.push(object.clone()),
+        }
+    }
+    (kept, lines)
 }
 
 fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
@@ -372,4 +410,33 @@ pub(super) fn cluster(story: &ClusterStory, look: Look) -> String {
         out.section("Incidents", &rows);
     }
     out.into_text()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_objects_with_the_same_problem_get_one_row() {
+        let objects = |count: usize, health: Health| -> Vec<ObjectDocument> {
+            let object = |number: usize| ObjectDocument {
+                group: String::new(),
+                kind: "ConfigMap".to_owned(),
+                namespace: "lost".to_owned(),
+                name: format!("c{number}"),
+                health,
+                reason: "NotFound".to_owned(),
+                message: "does not exist".to_owned(),
+            };
+            (0..count).map(object).collect()
+        };
+        let (kept, lines) = without_alike(&objects(20, Health::Missing));
+        assert_eq!(kept.len(), 1);
+        assert_eq!(
+            lines,
+            ["  19 more objects are Missing like ConfigMap c0; `-o json` lists them"]
+        );
+        assert_eq!(without_alike(&objects(3, Health::Missing)).0.len(), 3);
+        assert_eq!(without_alike(&objects(20, Health::Healthy)).0.len(), 20);
+    }
 }

@@ -9,17 +9,20 @@ use super::table::{Shown, Width, table_where};
 use super::{Exit, Failure};
 use crate::cli::kind::Kind;
 use regraft_api::{
-    Experience, MetricDocument, ServiceDocument, ServicesDocument, after_colon, age,
+    Experience, MetricDocument, ServiceDocument, ServiceState, ServicesDocument, after_colon, age,
 };
 use regraft_member::client::Client;
-use regraft_model::figures::{range, rounded, with_unit};
+use regraft_model::figures::{percent, range, rounded, with_unit};
 use regraft_model::measure::Metric;
 use regraft_model::text::{SubjectError, counted, without_repeats};
 use regraft_wire::admin::v1 as wire;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// The message of a service whose state says it all.
 const NORMAL: &str = "normal";
+/// The words that follow the error rate in the message of a failing service.
+const AFTER_ERROR_RATE: &str = " of requests fail";
 
 /// The services of all applications, or those that are named: `shop`, `shop/web`.
 pub(super) async fn services(
@@ -112,7 +115,87 @@ async fn by_application(
     Ok((all, warnings))
 }
 
-pub(super) fn table(rows: Vec<ServiceDocument>, look: Look) -> String {
+/// Failing services come first. A terminal gets a message that several other services share once, below the table.
+pub(super) fn table(mut rows: Vec<ServiceDocument>, look: Look) -> String {
+    rows.sort_by_key(|row| (row.state != ServiceState::Unusual, is_quiet(row)));
+    let shared = match look.width {
+        Width::Columns(_) => take_shared_messages(&mut rows),
+        Width::Full | Width::Endless => Vec::new(),
+    };
+    let mut notes = Page::new(look.width);
+    for note in &shared {
+        notes.line(note);
+    }
+    let gap = if shared.is_empty() { "" } else { "\n" };
+    format!("{}{gap}{}", rows_table(rows, look), notes.into_text())
+}
+
+/// Whether nothing suggests that the service fails.
+fn is_quiet(row: &ServiceDocument) -> bool {
+    row.signals.is_empty() && !matches!(row.state, ServiceState::Unusual | ServiceState::Suspicious)
+}
+
+/// Removes the messages that several quiet services share, and returns each once, with the names of those services.
+fn take_shared_messages(rows: &mut [ServiceDocument]) -> Vec<String> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for row in rows
+        .iter()
+        .filter(|row| is_quiet(row) && row.message != NORMAL)
+    {
+        *counts.entry(row_message(row)).or_default() += 1;
+    }
+    let mut shared = Vec::new();
+    for row in rows.iter_mut().filter(|row| is_quiet(row)) {
+        let message = row_message(row);
+        if counts.get(&message).is_some_and(|count| *count > 1) {
+            let subject = format!("{} in {}", row.name, row.cluster);
+            shared.push(SubjectError::new(&subject, format!("{subject}: {message}")));
+            row.message.clear();
+        }
+    }
+    without_repeats(shared)
+}
+
+fn row_message(row: &ServiceDocument) -> String {
+    match row.signals.first() {
+        Some(signal) => format!("{}: {}", signal.class, signal.evidence),
+        None => row.message.lines().next().unwrap_or_default().to_owned(),
+    }
+}
+
+/// The share of requests that fail, and its usual range if the message does not give that.
+///
+/// The metric is an average over minutes, so it lags behind a failure. A rate in the message is newer, and takes its place.
+fn error_rate(service: &ServiceDocument) -> Option<(String, Option<String>)> {
+    let messages = [row_message(service), service.message.clone()];
+    let stated = messages.iter().find_map(|message| {
+        let (before, _) = message.split_once(AFTER_ERROR_RATE)?;
+        before.rsplit(' ').next().filter(|rate| rate.ends_with('%'))
+    });
+    if let Some(rate) = stated {
+        return Some((rate.to_owned(), None));
+    }
+    let find = |name: Metric| service.metrics.iter().find(|metric| metric.name == name);
+    let (errors, requests) = (find(Metric::Errors)?, find(Metric::Requests)?);
+    let share = |failed: f64, all: f64| percent((failed / all).clamp(0.0, 1.0));
+    let usual_requests = requests
+        .usual
+        .map(|(low, high)| low.max(0.0).midpoint(high));
+    let usual = errors.usual.zip(usual_requests.filter(|all| *all > 0.0));
+    let usual = usual.map(|((low, high), all)| range(&share(low, all), &share(high, all)));
+    (requests.value > 0.0).then(|| (share(errors.value, requests.value), usual))
+}
+
+/// The error rate and its usual range: `35% (usually 0% to 1%)`.
+fn error_cell(service: &ServiceDocument) -> String {
+    match error_rate(service) {
+        Some((rate, Some(usual))) if usual != rate => format!("{rate} (usually {usual})"),
+        Some((rate, _)) => rate,
+        None => "-".to_owned(),
+    }
+}
+
+fn rows_table(rows: Vec<ServiceDocument>, look: Look) -> String {
     // A terminal has no room for five usual ranges. `-o wide` and `describe` show them.
     let is_terminal = matches!(look.width, Width::Columns(_));
     table_where(
@@ -140,17 +223,19 @@ pub(super) fn table(rows: Vec<ServiceDocument>, look: Look) -> String {
                 row.cluster.to_string(),
                 state(&row),
                 cell(Metric::Requests),
-                cell(Metric::Errors),
+                match error_rate(&row) {
+                    Some((rate, _)) if is_terminal => rate,
+                    _ => error_cell(&row),
+                },
                 cell(Metric::Latency),
                 cell(Metric::Cpu),
                 cell(Metric::Memory),
                 row.replicas.to_string(),
                 row.restarts.to_string(),
                 age(row.at.unwrap_or_default(), look.now),
-                match row.signals.first() {
-                    Some(signal) => format!("{}: {}", signal.class, signal.evidence),
-                    None if is_terminal && row.message == NORMAL => String::new(),
-                    None => row.message.lines().next().unwrap_or_default().to_owned(),
+                match row_message(&row) {
+                    message if is_terminal && message == NORMAL => String::new(),
+                    message => message,
                 },
             ]
         }),
@@ -184,7 +269,12 @@ pub(super) fn page(service: &ServiceDocument, look: Look) -> String {
         ));
     }
     for metric in &service.metrics {
-        out.heading(&format!("{}  {}", metric.name, cell(metric)));
+        let value = if metric.name == Metric::Errors && error_rate(service).is_some() {
+            error_cell(service)
+        } else {
+            cell(metric)
+        };
+        out.heading(&format!("{}  {value}", metric.name));
         for line in chart(metric, look.width) {
             out.whole(&line);
         }
@@ -222,6 +312,57 @@ fn with_usual(value: f64, usual: Option<(f64, f64)>, format: impl Fn(f64) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
+    use regraft_model::{Object, Timestamp};
+    use serde_json::json;
+
+    fn service(name: &str, state: ServiceState, message: &str) -> ServiceDocument {
+        let workload = Object(json!({"kind": "Deployment", "metadata": {"name": name}})).key();
+        serde_json::from_value(json!({
+            "name": name, "cluster": "eu", "workload": workload, "replicas": 1,
+            "state": state, "message": message, "signals": [],
+            "metrics": [
+                {"name": Metric::Requests, "value": 80.0, "usual": [70.0, 90.0]},
+                {"name": Metric::Errors, "value": 4.0, "usual": [0.0, 0.8]},
+            ],
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn errors_are_in_percent_and_agree_with_the_message() {
+        let errors = |message: &str| error_cell(&service("web", ServiceState::Unusual, message));
+        assert_eq!(errors(NORMAL), "5% (usually 0% to 1%)");
+        assert_eq!(
+            errors("HighErrorRate: 35% of requests fail, usually 0%"),
+            "35%"
+        );
+    }
+
+    #[test]
+    fn failing_services_come_first_and_a_terminal_gets_a_shared_message_once() {
+        let shown = |width: Width| {
+            let rows = vec![
+                service("blog", ServiceState::Learning, "too few samples"),
+                service("cart", ServiceState::Learning, "too few samples"),
+                service("orders", ServiceState::Unusual, "35% of requests fail"),
+            ];
+            table(
+                rows,
+                Look {
+                    width,
+                    now: Timestamp(0),
+                },
+            )
+        };
+        let text = shown(Width::Columns(120));
+        assert!(text.lines().nth(1).unwrap().starts_with("orders"), "{text}");
+        assert_eq!(text.matches("too few samples").count(), 1, "{text}");
+        assert!(
+            text.contains("blog in eu: too few samples (also for cart in eu)"),
+            "{text}"
+        );
+        assert_eq!(shown(Width::Endless).matches("too few samples").count(), 2);
+    }
 
     #[test]
     fn a_value_and_its_usual_range_read_as_they_do_everywhere() {
