@@ -36,20 +36,26 @@ pub(super) fn check(args: &UpArgs, folder: &Folder) -> Result<MemberConfig, Fail
         lines.push(format!("Repository  {}, branch {}", it.url, it.branch));
         if let Some(folder) = &it.default_config {
             lines.push(format!(
-                "Config      {}, until the branch has its own .regraft/",
+                "Config      .regraft/ in the branch; regraft uses {} only if the branch has none",
                 folder.path.display()
             ));
         }
     }
-    for it in stored.clusters.iter().filter_map(ClusterAccess::kubeconfig) {
-        let context = it.context.as_deref().unwrap_or("the current one");
-        // The member reports a broken kubeconfig itself, with its place in the file.
-        let server = redact(&it.server().unwrap_or_default());
-        lines.push(format!("Context     {context}, server {server}"));
-    }
+    lines.extend(stored.clusters.iter().filter_map(cluster_line));
     print(&(lines.join("\n") + "\n\n"))?;
     warn_of_unreachable_clusters(&stored);
     Ok(stored)
+}
+
+/// Names the context, or the cluster if the configuration names no context.
+fn cluster_line(cluster: &ClusterAccess) -> Option<String> {
+    let source = cluster.kubeconfig()?;
+    // The member reports a broken kubeconfig itself, with its place in the file.
+    let server = redact(&source.server().unwrap_or_default());
+    Some(match source.context.as_deref() {
+        Some(context) => format!("Context     {context}, server {server}"),
+        None => format!("Cluster     {}, server {server}", cluster.name),
+    })
 }
 
 /// The member waits for such a cluster, so it still starts.
@@ -181,6 +187,15 @@ clusters: [{name: eu, kubeconfig: /kube/config, context: kind}]
             panic!("`{line}` is another command");
         };
         difference(&args, &stored).unwrap().unwrap_or_default()
+    }
+
+    #[test]
+    fn a_kubeconfig_without_a_context_is_named_after_its_cluster() {
+        let text = STORED.replace(", context: kind", "");
+        let folder = folder_of(&[("regraft.yaml", text.as_str())]);
+        let stored = config::read(&folder.path().join("regraft.yaml"), Purpose::Ask).unwrap();
+        let line = cluster_line(&stored.clusters[0]).unwrap();
+        assert!(line.starts_with("Cluster     eu, server"), "{line}");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use regraft_process::failure::{Exit, Failure};
 use regraft_repo::DefaultConfig;
 use std::fs::{DirBuilder, Permissions};
 use std::io::{self, Write as _};
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use tempfile::{NamedTempFile, TempDir};
@@ -244,6 +244,23 @@ pub(super) fn free_ports(args: &super::UpArgs) -> Result<Ports, Failure> {
 }
 
 impl Folder {
+    /// Refuses a configured address that another process has taken, before `up` says that the member runs.
+    pub(super) fn check_free(&self, name: &str, address: SocketAddr) -> Result<(), Failure> {
+        match TcpListener::bind(address) {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(Failure::new(
+                Exit::Failed,
+                "CannotListen",
+                format!("cannot listen on {address}: {error}"),
+                format!(
+                    "stop the process that listens there, or set `listen.{name}` in {} to a free port",
+                    self.config().display()
+                ),
+            )),
+            // The member reports every other error itself.
+            _ => Ok(()),
+        }
+    }
+
     /// Refuses a port that differs from the configured one, because regraft would ignore it.
     pub(super) fn check_ports(
         &self,
@@ -284,6 +301,17 @@ fn free_port(first: u16) -> Result<u16, Failure> {
 mod tests {
     use super::*;
     use crate::cli::tests::folder_of;
+
+    #[test]
+    fn a_taken_address_is_refused_with_the_field_to_change() {
+        let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let checked = Folder("/member".into()).check_free("http", taken.local_addr().unwrap());
+        let text = checked.unwrap_err().to_string();
+        assert!(
+            text.contains("`listen.http` in /member/regraft.yaml"),
+            "{text}"
+        );
+    }
 
     #[test]
     fn a_configuration_is_never_replaced() {

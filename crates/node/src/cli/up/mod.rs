@@ -143,10 +143,12 @@ fn update(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure>
         || (keeps_applications && !args.alongside.has_any());
     match args.mode() {
         Some(mode) if is_about_own => {
-            unconfigured::change_mode(args, folder, &config, mode, scratch)
+            unconfigured::change_mode(args, folder, &config, mode, scratch)?;
         }
-        _ => alongside::update(args, folder, &config, scratch),
+        _ => alongside::update(args, folder, &config, scratch)?,
     }
+    folder.check_free("http", config.http)?;
+    folder.check_free("raft", config.raft)
 }
 
 fn set_up(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure> {

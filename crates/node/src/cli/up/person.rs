@@ -43,13 +43,19 @@ impl Person {
     }
 
     fn answer(&self, prompt: &str) -> Result<Option<String>, Failure> {
+        Ok(self.line(prompt)?.filter(|answer| !answer.is_empty()))
+    }
+
+    /// The line that the user types, which may be empty. There is none without a terminal, or after Ctrl-D.
+    pub(super) fn line(&self, prompt: &str) -> Result<Option<String>, Failure> {
         if !self.has_terminal {
             return Ok(None);
         }
         print(prompt)?;
         let mut line = String::new();
         let read = std::io::stdin().read_line(&mut line);
-        let answer = line.trim();
-        Ok((read.is_ok() && !answer.is_empty()).then(|| answer.to_owned()))
+        Ok(read
+            .is_ok_and(|bytes| bytes > 0)
+            .then(|| line.trim().to_owned()))
     }
 }

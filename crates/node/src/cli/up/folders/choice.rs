@@ -70,11 +70,17 @@ pub(in crate::cli::up) fn ask(
         ),
     );
     for _ in 0..MAX_TRIES {
-        match parse(&person.ask(QUESTION, unanswered.clone())?, &paths) {
+        let Some(answer) = person.line(&format!("{QUESTION}: "))? else {
+            break;
+        };
+        match parse(&answer, &paths) {
             Ok(picked) => {
                 let numbered = candidates.into_iter().enumerate();
                 let chosen = numbered.filter(|(index, _)| picked.contains(index));
                 return Ok(chosen.map(|(_, candidate)| candidate).collect());
+            }
+            Err(word) if word.is_empty() => {
+                print("Choose at least one folder, or press Ctrl-C to quit.\n")?
             }
             Err(word) => print(&format!("`{word}` is not in the list.\n"))?,
         }
@@ -133,7 +139,7 @@ mod tests {
         assert_eq!(picked("2-3"), Ok(vec![1, 2]));
         assert_eq!(picked("b-c ./d/e/"), Ok(vec![1, 2]));
         assert_eq!(picked("All"), Ok(vec![0, 1, 2]));
-        for wrong in ["0", "4", "3-1", "yes", ","] {
+        for wrong in ["0", "4", "3-1", "yes", ",", ""] {
             assert_eq!(picked(wrong), Err(wrong.to_owned()));
         }
     }
