@@ -95,6 +95,8 @@ pub(crate) async fn follow(
     let mut every = tokio::time::interval(LOOK_INTERVAL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let format = machine.format();
+    // A member that starts without state upgrades nothing, so its first format is no news to an operator.
+    let is_new = *local.state.applied().borrow() == 0;
     loop {
         tokio::select! {
             biased;
@@ -123,6 +125,7 @@ pub(crate) async fn follow(
         let actor = format!("member/{}", peers.me);
         let command = Envelope::of_operation(actor, operation).encode_to_vec();
         match local.propose_as(leader, command).await {
+            Ok(_) if is_new => tracing::debug!(format, "recorded the format of the new state"),
             Ok(_) => tracing::info!(
                 format,
                 "the state now uses the newest format that all members support"
