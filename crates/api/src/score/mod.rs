@@ -158,10 +158,10 @@ impl Score {
     pub fn period(&self) -> String {
         match self.since {
             Some(since) if self.is_cut => format!(
-                "Incidents that ended since {since}. regraft keeps only the last {MAX_ENDED_INCIDENTS} ended incidents, so this report omits older ones."
+                "This report covers the incidents that ended since {since}. regraft keeps only the last {MAX_ENDED_INCIDENTS} ended incidents, so this report omits older ones."
             ),
-            Some(since) => format!("Incidents that ended since {since}."),
-            None => "All incidents that have ended.".to_owned(),
+            Some(since) => format!("This report covers the incidents that ended since {since}."),
+            None => "This report covers all incidents that have ended.".to_owned(),
         }
     }
 }

@@ -167,8 +167,8 @@ fn write(out: &mut Page, result: &ClusterBacktest) {
             "COMMITTED",
             "APPLICATION",
             "COMMIT",
-            "REGRAFT",
-            "PEOPLE",
+            "REGRAFT WOULD",
+            "WHAT HAPPENED",
             "SAVED",
             "CHANGE",
         ];

@@ -52,7 +52,7 @@ pub(super) fn write(out: &mut Page, verdicts: &[Verdict], now: Timestamp, width:
     if !quiet.is_empty() {
         let quiet = counted(quiet.len(), "application");
         out.line(&format!(
-            "  {quiet} had no incidents, so regraft cannot tell yet whether auto mode is safe there. Use `-a NAME` to see one of them."
+            "  {quiet} had no incident that has ended, so regraft cannot tell yet whether auto mode is safe there. Use `-a NAME` to see one of them."
         ));
     }
     for verdict in shown {

@@ -36,7 +36,7 @@ pub(super) fn baselines(
         rows.retain(|row| row.name == name || row.application.as_str() == name);
         if rows.is_empty() {
             let known = known.iter().map(String::as_str);
-            let action = "see `regraft get baselines`; a new cluster needs a few hours to share its first baselines";
+            let action = "a workload shares its baselines once it has 200 samples; `regraft get services` shows how many it has";
             return Err(Refusal::unknown("baseline", name, known, action));
         }
     }
