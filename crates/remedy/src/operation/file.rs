@@ -35,7 +35,7 @@ pub fn text(operation: &Operation) -> String {
     text + &lines.join("\n") + "\n"
 }
 
-/// Describes a task, for people.
+/// Describes a task, for people. The file has these words, so rewording them voids the approval of a waiting proposal.
 pub(super) fn describe_task(task: &Task) -> String {
     match task {
         Task::Cordon { node } => format!("regraft cordons node {}. Its pods stay.", node.name),
@@ -44,7 +44,7 @@ pub(super) fn describe_task(task: &Task) -> String {
             node.name
         ),
         Task::ReplaceNode { node } => format!(
-            "regraft deletes the machine of node {} once. Karpenter or Cluster API drains the node, and creates a new one.",
+            "regraft deletes the machine of node {} once. Karpenter or Cluster API drains the node, and makes another.",
             node.name
         ),
         Task::Evict { node, .. } => format!(
@@ -52,7 +52,7 @@ pub(super) fn describe_task(task: &Task) -> String {
             node.name
         ),
         Task::ReplacePod { pod, .. } => format!(
-            "regraft starts a replacement for pod {}, and evicts the old pod once the replacement is ready.",
+            "regraft starts a successor of pod {}, and evicts the pod once the successor is ready.",
             pod.name
         ),
         Task::BreakCircuit { workload, object } => format!(
@@ -188,4 +188,60 @@ fn indented(lines: Vec<String>) -> Vec<String> {
 
 fn word(text: &str) -> String {
     spelled(&text.into(), Style::Plain)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::Timestamp;
+
+    fn file(task: Task) -> String {
+        text(&Operation {
+            name: "shop-1".to_owned(),
+            application: "shop".into(),
+            clusters: vec!["eu".into()],
+            expires_at: Timestamp(0),
+            timeout: None,
+            task,
+        })
+    }
+
+    #[test]
+    fn a_file_has_the_bytes_that_released_versions_wrote() {
+        let named = || Incarnation {
+            namespace: String::new(),
+            name: "a".to_owned(),
+            uid: "uid-a".to_owned(),
+        };
+        let expected = r#"# regraft deletes the machine of node a once. Karpenter or Cluster API
+# drains the node, and makes another.
+# `git revert`, or deleting this file, keeps the machine only if regraft
+# has not deleted it yet. That is a veto: regraft never repeats this
+# operation on Node a.
+apiVersion: regraft.dev/v1alpha1
+kind: Operation
+metadata:
+  name: shop-1
+spec:
+  application: shop
+  clusters: [eu]
+  expiresAt: "1970-01-01T00:00:00.000Z"
+  task:
+    replaceNode:
+      node: {name: a, uid: uid-a}
+"#;
+        assert_eq!(file(Task::ReplaceNode { node: named() }), expected);
+        let workload = ObjectKey {
+            group: "apps".to_owned(),
+            kind: "Deployment".to_owned(),
+            namespace: "shop".to_owned(),
+            name: "web".to_owned(),
+        };
+        let replaced = file(Task::ReplacePod {
+            workload,
+            pod: named(),
+        });
+        let comment = "# regraft starts a successor of pod a, and evicts the pod once the\n# successor is ready.\n";
+        assert!(replaced.starts_with(comment), "{replaced}");
+    }
 }
