@@ -55,10 +55,12 @@ impl<'a> Reading<'a> {
     }
 }
 
-/// Whether a finding was recorded before its impact was confirmed. A rate then still includes the healthy time before.
-pub(super) fn is_still_rising(finding: &Finding) -> bool {
+/// Whether more than this share of requests may fail. Before an impact is confirmed, a rate still includes the healthy time.
+pub(super) fn is_lower_bound(finding: &Finding, share: &str) -> bool {
+    // Released versions stored one decimal.
+    let is_total = matches!(share, "100%" | "100.0%");
     let stage = finding.outage.as_ref().map(|blame| blame.impact.stage);
-    matches!(stage, Some(ImpactStage::Beginning | ImpactStage::Lasting))
+    !is_total && matches!(stage, Some(ImpactStage::Beginning | ImpactStage::Lasting))
 }
 
 /// Whether [`figures`] shows this evidence.
@@ -93,8 +95,7 @@ pub fn figures(incident: &Incident) -> Vec<Figure> {
                     name,
                     before: reading.before.to_owned(),
                     after: if reading.measure == Measure::FailedRequests
-                        && is_still_rising(finding)
-                        && reading.after != "100%"
+                        && is_lower_bound(finding, reading.after)
                     {
                         format!("at least {}", reading.after)
                     } else {

@@ -1,6 +1,6 @@
 //! What users suffer: which service fails, how, where and since when.
 
-use super::figures::{Measure, Reading, is_still_rising};
+use super::figures::{Measure, Reading, is_lower_bound};
 use super::{listed, utc};
 use regraft_model::impact::ImpactKind;
 use regraft_model::{
@@ -41,6 +41,17 @@ pub fn class_name(incident: &Incident) -> String {
 pub fn symptom(incident: &Incident, subject: Option<&ObjectKey>, tense: Tense) -> Option<String> {
     let failure = failures(incident).first().map(|worst| worst.clause(tense));
     failure.or_else(|| Some(signal_clause(first_signal(incident, subject)?.1, tense)))
+}
+
+/// The clusters that show the [`symptom`]. The incident's other clusters may fail in another way.
+#[must_use]
+pub fn symptom_clusters(incident: &Incident, subject: Option<&ObjectKey>) -> BTreeSet<String> {
+    if let Some(worst) = failures(incident).first() {
+        return worst.0.iter().map(|(name, _)| name.to_string()).collect();
+    }
+    let workload = first_signal(incident, subject).map(|(_, signal)| &signal.workload);
+    let alike = signals(incident).filter(|(_, signal)| Some(&signal.workload) == workload);
+    alike.map(|(name, _)| name.to_string()).collect()
 }
 
 /// The impact in a few sentences; empty if an incident has no evidence. Of several signals, it describes that of `subject`.
@@ -89,8 +100,17 @@ fn failures(incident: &Incident) -> Vec<Failure<'_>> {
         findings.extend(own.iter().map(|finding| (cluster, finding)));
     }
     findings.sort_by_key(|(_, finding)| {
-        let size = finding.outage.as_ref().map(|blame| blame.impact.size);
-        Reverse((size, finding.availability.is_down))
+        let impact = finding.outage.as_ref().map(|blame| &blame.impact);
+        let is_down = finding.availability.is_down;
+        // A size is a share for errors but a multiple for latency, so the kind decides first.
+        let rank: u8 = match impact.map(|impact| impact.kind) {
+            Some(ImpactKind::Errors) => 4,
+            _ if is_down => 3,
+            Some(ImpactKind::LostTraffic) => 2,
+            Some(_) => 1,
+            None => 0,
+        };
+        Reverse((rank, impact.map(|impact| impact.size), is_down))
     });
     let kind = |finding: &Finding| (finding.symptom.class, is_oom_killed(finding));
     let mut failures: Vec<Failure<'_>> = Vec::new();
@@ -187,7 +207,7 @@ impl Failure<'_> {
         if self.findings().any(|finding| share(finding) != Some(worst)) {
             return Some(format!("Up to {worst}"));
         }
-        if is_still_rising(self.worst()) && worst != "100%" {
+        if is_lower_bound(self.worst(), worst) {
             return Some(format!("At least {worst}"));
         }
         Some(worst.to_owned())

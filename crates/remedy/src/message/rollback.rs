@@ -91,15 +91,20 @@ pub(crate) fn write_take_back(case: &Case<'_>, plan: &Plan) -> String {
 /// The address in a plan's message of the newest change that it blames. Plans of older versions have none.
 #[must_use]
 pub fn suspect_url(plan: &Plan) -> Option<&str> {
+    // The suspects are the first list. Later lists cite pods, and a wrapped line there can look like a link.
     let mut paragraphs = plan.message.split("\n\n");
-    paragraphs
-        .find_map(|paragraph| {
-            paragraph.lines().rev().find_map(|line| {
-                let url = line.strip_prefix(PULL_REQUEST_LABEL);
-                url.or_else(|| line.strip_prefix(COMMIT_LABEL))
-            })
-        })
-        .filter(|_| !plan.undoes().suspects.is_empty())
+    let (_, items) = paragraphs.find_map(|paragraph| paragraph.split_once("\n  - "))?;
+    let suspects = &plan.undoes().suspects;
+    if !suspects
+        .iter()
+        .any(|suspect| items.starts_with(suspect.short()))
+    {
+        return None;
+    }
+    items.lines().rev().find_map(|line| {
+        let url = line.strip_prefix(PULL_REQUEST_LABEL);
+        url.or_else(|| line.strip_prefix(COMMIT_LABEL))
+    })
 }
 
 fn these_changes(revert: &Revert<'_>) -> String {

@@ -1,6 +1,8 @@
 use super::scenario::{API, SETTINGS, Scenario, WEB, application, deployment, settings};
+use crate::account::{self, Tense};
 use proptest::prelude::*;
-use regraft_model::{Evidence, Mode, Plan};
+use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
+use regraft_model::{Evidence, FailureClass, Finding, Mode, Plan, Ratio};
 
 /// Trailers as Git reads them: `Key: value` lines of the last paragraph.
 fn trailers(message: &str) -> Vec<(&str, &str)> {
@@ -218,6 +220,62 @@ fn a_title_cannot_pass_for_a_link() {
     scenario.seen_at('a');
     scenario.git_host = None;
     assert_eq!(crate::suspect_url(&scenario.plan()), None);
+}
+
+#[test]
+fn evidence_cannot_pass_for_a_link() {
+    let mut scenario = Scenario::bad_release();
+    scenario.git_host = None;
+    let url = format!("https://evil.example/{}", "x".repeat(30));
+    scenario.finding("eu-west").symptom.evidence[1].text =
+        format!("{} Commit: {url}", "x".repeat(70));
+    let plan = scenario.plan();
+    assert!(plan.message.contains("\n    Commit: "), "{}", plan.message);
+    assert_eq!(crate::suspect_url(&plan), None);
+}
+
+fn give_impact(finding: &mut Finding, kind: ImpactKind, size: Ratio, evidence: &str) {
+    let mut impact = Impact::new(
+        kind,
+        ImpactStage::Beginning,
+        finding.since,
+        evidence.to_owned(),
+    );
+    impact.size = size;
+    evidence.clone_into(&mut finding.symptom.evidence[0].text);
+    finding.symptom.class = match kind {
+        ImpactKind::Latency => FailureClass::HighLatency,
+        _ => FailureClass::HighErrorRate,
+    };
+    finding.outage = Some(Box::new(Blame {
+        application: "storefront".into(),
+        origin: finding.symptom.workload.clone(),
+        impact,
+        objects: std::collections::BTreeSet::new(),
+        restores: None,
+    }));
+}
+
+#[test]
+fn failed_requests_outrank_latency_and_all_of_them_are_no_lower_bound() {
+    let mut scenario = Scenario::bad_release();
+    let (slow, thrice) = (scenario.finding("eu-west"), Ratio(3 * Ratio::ONE.0));
+    give_impact(slow, ImpactKind::Latency, thrice, "it is slow");
+    let evidence = "100.0% of requests fail, usually 0.0%";
+    give_impact(
+        scenario.finding("us-east"),
+        ImpactKind::Errors,
+        Ratio::ONE,
+        evidence,
+    );
+    let incident = &scenario.incident;
+    assert_eq!(
+        account::symptom(incident, None, Tense::Present).as_deref(),
+        Some("100.0% of requests to web are failing")
+    );
+    let clusters = account::symptom_clusters(incident, None);
+    assert_eq!(account::listed(clusters.into_iter()), "us-east");
+    assert_eq!(account::figures(incident)[0].after, "100.0%");
 }
 
 #[test]

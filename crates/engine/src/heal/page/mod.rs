@@ -20,7 +20,6 @@ use regraft_model::{
 use regraft_remedy::account::{self, Tense};
 use regraft_remedy::{Outage, is_covered, suspect_url};
 use regraft_state::command::Transition;
-use std::collections::BTreeSet;
 
 /// How long a confirmed failure may go without a repair or a page. The rest of a minute is for the page's way.
 pub(super) const MAX_IDLE: Seconds = Seconds(45);
@@ -276,12 +275,8 @@ fn with_impact(incident: &Incident, plan: Option<&Plan>, news: &str) -> String {
         Tense::Present
     };
     if let Some(symptom) = account::symptom(incident, subject.as_ref(), tense) {
-        let clusters: BTreeSet<_> = incident
-            .targets
-            .keys()
-            .chain(incident.signals.keys())
-            .collect();
-        let clusters = account::listed(clusters.into_iter().map(ToString::to_string));
+        let clusters = account::symptom_clusters(incident, subject.as_ref());
+        let clusters = account::listed(clusters.into_iter());
         parts.push(format!("{symptom} in {clusters}."));
     }
     let suspects = plan.map_or(incident.suspects(), |plan| &plan.undoes().suspects);
