@@ -36,7 +36,7 @@ observations! {
         CutsOffOrigin:             Odds(60.0),  "it cut off the traffic to {origin}, where the chain of failing calls ends";
         CutsOffCallee:             Odds(60.0),  "it cut off the traffic to {it}, which {origin} calls";
         AtBrokenCallee:            Odds(40.0),  "it changed {it}, and the calls of {origin} to it fail";
-        AtOrigin:                  Odds(24.0),  "it changed {origin}, the deepest service that fails";
+        AtOrigin:                  Odds(24.0),  "it changed {origin}, where the failure starts";
         AtRoute:                   Odds(24.0),  "it changed the route to {origin}";
         AtStarvedCallee:           Odds(16.0),  "it changed {it}, which the requests of {origin} no longer reach";
         AtCallee:                  Odds(12.0),  "it changed {it}, which {origin} calls";
@@ -77,7 +77,7 @@ observations! {
         OtherNewPods:              Odds(0.42),  "the failures began when new pods started";
         OldPodsToo:                Odds(0.1),   "older pods fail too";
         MoreCalls:                 Odds(1.8),   "{origin} gets more requests than usual";
-        Overloaded:                Odds(0.42),  "traffic is higher than usual";
+        Overloaded:                Odds(0.42),  "the request rate is above what regraft has learned so far";
         LatencyVaries:             Odds(0.09),  "latency also varies with the load and with other pods on the node";
     }
     "Failing requests: other clusters and earlier reverts" {

@@ -65,10 +65,17 @@ pub(super) fn change(plan: &Plan) -> String {
                 listed(suspects.map(|suspect| suspect.short().to_owned()))
             )
         }
-        (_, []) => format!(
-            "restores the files to commit {}",
-            plan.undoes().restores.short()
-        ),
+        (_, []) => {
+            let files = match plan.edits.len() {
+                0 => "the changed files to their".to_owned(),
+                1 => "1 file to its".to_owned(),
+                count => format!("{count} files to their"),
+            };
+            format!(
+                "restores {files} state at commit {}",
+                plan.undoes().restores.short()
+            )
+        }
         (_, values) => format!("changes {}", listed(values.iter().map(value))),
     }
 }

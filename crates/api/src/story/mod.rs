@@ -182,7 +182,7 @@ pub struct Repair {
     pub action: String,
     /// The subject of its commit.
     pub subject: String,
-    /// What it changes: `restores the files to commit aaaaaaaa`.
+    /// What it changes: `restores 1 file to its state at commit aaaaaaaa`.
     pub change: String,
     /// The rule of the playbook that chose it, with its figures.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -77,7 +77,7 @@ fn proposed() -> Story {
             impact: "The pods of web are unable to pull their image in eu-west, since 2027-01-15 08:00:00 UTC.".into(),
             cause: "The likely cause is commit bbbbbbbb (\"Release 2\") by alice.".into(),
             confidence: "92%".into(),
-            reasons: vec!["A commit changed Deployment.apps shop/web before it failed.".into()],
+            reasons: vec!["A commit changed Deployment shop/web before it failed.".into()],
             ..Default::default()
         },
         detail: String::new(),
@@ -117,7 +117,7 @@ fn proposed() -> Story {
             plan: "shop-42.1".into(),
             action: "rollback".into(),
             subject: "Roll back shop".into(),
-            change: "restores the files to commit aaaaaaaa".into(),
+            change: "restores 1 file to its state at commit aaaaaaaa".into(),
             delivery: Delivery::Propose,
             proposal: Some(BRANCH.into()),
             parent: commit("b"),

@@ -1,6 +1,6 @@
 //! A cause and the reasons for it, in whole sentences.
 
-use super::sentence;
+use super::{sentence, without_api_groups};
 use regraft_model::diagnosis::Hypothesis;
 use regraft_model::{Cause, Incident};
 
@@ -88,7 +88,7 @@ pub fn reasons(incident: &Incident, hypothesis: &Hypothesis) -> Reasons {
             if is_of_outage {
                 sentences.extend(about_commit(clue));
             } else {
-                sentences.push(sentence(clue));
+                sentences.push(sentence(&without_api_groups(clue)));
             }
         }
         sentences

@@ -18,7 +18,7 @@ use regraft_model::text::truncate;
 /// Most names in a sentence.
 const MAX_NAMES: usize = 3;
 /// The words that may begin a clause of regraft. Any other first word may be a name, which must keep its case.
-const FIRST_WORDS: [&str; 28] = [
+const FIRST_WORDS: [&str; 29] = [
     "a",
     "an",
     "another",
@@ -47,6 +47,15 @@ const FIRST_WORDS: [&str; 28] = [
     "the",
     "there",
     "this",
+    "traffic",
+];
+
+/// The built-in workloads, as stored texts name them and as people do.
+const WORKLOAD_KINDS: [(&str, &str); 4] = [
+    ("Deployment.apps ", "Deployment "),
+    ("StatefulSet.apps ", "StatefulSet "),
+    ("DaemonSet.apps ", "DaemonSet "),
+    ("Job.batch ", "Job "),
 ];
 
 /// `a`, `a and b`, `a, b, c and 2 more`.
@@ -72,6 +81,15 @@ pub fn sentence(clause: &str) -> String {
         text[..1].make_ascii_uppercase();
     }
     text + "."
+}
+
+/// Drops the API group from the built-in workloads in a stored text: `Deployment shop/web`.
+#[must_use]
+pub fn without_api_groups(text: &str) -> String {
+    let kinds = WORKLOAD_KINDS.iter();
+    kinds.fold(text.to_owned(), |text, &(stored, plain)| {
+        text.replace(stored, plain)
+    })
 }
 
 /// `2026-01-31 12:00:00 UTC`.
@@ -110,6 +128,7 @@ mod tests {
     #[test]
     fn a_sentence_keeps_the_case_of_a_name() {
         assert_eq!(sentence("the pods are ready"), "The pods are ready.");
+        assert_eq!(sentence("traffic is high"), "Traffic is high.");
         assert_eq!(sentence("shop/web is slow."), "shop/web is slow.");
     }
 

@@ -65,7 +65,7 @@ fn a_rollback_that_is_pushed() {
         Commit: https://github.com/acme/fleet/commit/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
 
     Why regraft believes this:
-      - A commit changed Deployment.apps shop/web before it failed.
+      - A commit changed Deployment shop/web before it failed.
 
     Evidence:
       - Pod web-2-eu-west: CrashLoopBackOff: back-off 20s restarting failed
@@ -146,7 +146,7 @@ fn a_rollback_that_is_proposed() {
         Commit: https://github.com/acme/fleet/commit/bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
 
     Why regraft believes this:
-      - A commit changed Deployment.apps shop/web before it failed.
+      - A commit changed Deployment shop/web before it failed.
 
     Evidence:
       - Pod web-2-eu-west: CrashLoopBackOff: back-off 20s restarting failed
