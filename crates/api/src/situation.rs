@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 /// Most workloads whose impact is shown; the story has all of them.
 const MAX_IMPACTS: usize = 10;
 const NORMAL: &str = "The error rate is normal.";
+const PAST_VERBS: [&str; 5] = ["failed", "answered", "got", "fired", "logged"];
 /// A linked plot shows this much of the time around an incident.
 const MARGIN: Seconds = Seconds(1800);
 
@@ -223,17 +224,21 @@ fn impact(view: &View, incident: &Incident, is_live: bool) -> Vec<ImpactRow> {
                 service(view, &TargetKey::new(application, cluster), workload).filter(|_| is_live);
             let now = service.and_then(|service| service.impact.as_ref());
             let impact = now.or(blame.map(|blame| &blame.impact));
+            let is_verifying = incident.phase == Phase::Committed;
             let requests = match (now, impact, service) {
+                // An impact outlasts its cause until metrics confirm the recovery.
+                (Some(impact), ..) if is_verifying => format!(
+                    "{} regraft has not confirmed a recovery yet.",
+                    in_words(impact, impact.size, PAST_VERBS)
+                ),
                 (Some(impact), ..) => in_words(
                     impact,
                     impact.size,
                     ["fail", "answers", "gets", "fires", "logs"],
                 ),
-                (None, Some(impact), _) => in_words(
-                    impact,
-                    impact.peak.max(impact.size),
-                    ["failed", "answered", "got", "fired", "logged"],
-                ),
+                (None, Some(impact), _) => {
+                    in_words(impact, impact.peak.max(impact.size), PAST_VERBS)
+                }
                 _ if !is_live => return None,
                 (.., Some(service)) if service.watched.contains(&ImpactKind::Errors) => {
                     NORMAL.to_owned()

@@ -146,7 +146,7 @@ fn verification(reason: &str) -> String {
 fn every_phase_but_the_last_has_a_wait_with_its_end_and_its_way_out() {
     let mut view = world();
     let until = "until 2027-01-15T08:01:00.000Z";
-    let veto = "`regraft veto storefront-41 --reason ...`";
+    let veto = "`regraft veto storefront-41 --reason WHY`";
     for (phase, awaited, way_out) in [
         (
             Phase::Open,

@@ -69,7 +69,7 @@ fn of_phase(view: &View, incident: &Incident) -> Option<Wait> {
 }
 
 fn or_veto(incident: &Incident, awaited: impl Into<String>) -> Wait {
-    Wait::new(incident, awaited).way_out(format!("run `regraft veto {} --reason ...`", incident.id))
+    Wait::new(incident, awaited).way_out(format!("run `regraft veto {} --reason WHY`", incident.id))
 }
 
 fn lock(view: &View, incident: &Incident) -> Wait {
@@ -94,7 +94,7 @@ pub(crate) fn decision(incident: &Incident) -> Wait {
             commit("the proposal").because("nobody answered in time")
         }
         _ => Wait::new(incident, format!("{} to decide", approver(incident, "a person"))).way_out(format!(
-            "run `regraft approve {id} --diff {hash:.HASH_CHARS_SHOWN$}` or `regraft veto {id} --reason ...`"
+            "run `regraft approve {id} --diff {hash:.HASH_CHARS_SHOWN$}` or `regraft veto {id} --reason WHY`"
         )),
     }
 }

@@ -12,6 +12,9 @@ use regraft_remedy::account::utc;
 
 pub use regraft_model::figures::{age, span};
 
+/// The length of a moment in a stored text.
+const MOMENT_BYTES: usize = "2026-01-31T12:00:00.250Z".len();
+
 /// Where an incident stands, and since when.
 #[must_use]
 pub fn standing(incident: &Incident, now: Timestamp) -> String {
@@ -21,7 +24,7 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
             outcome.kind,
             age(ended, now),
             age(incident.opened_at, ended),
-            after_colon(&quoted(&outcome.message))
+            after_colon(&with_plain_times(&quoted(&outcome.message)))
         ),
         _ => format!(
             "{} for {}, opened {} ago{}",
@@ -41,10 +44,47 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
 #[must_use]
 pub fn waiting(incident: &Incident) -> String {
     if awaits_decision(incident) {
-        incident.waits_for.clone()
+        wait_in_words(&incident.waits_for)
     } else {
-        quoted(&incident.waits_for)
+        wait_in_words(&quoted(&incident.waits_for))
     }
+}
+
+/// A stored wait for people. Its time is a deadline: most waits end sooner.
+pub(crate) fn wait_in_words(wait: &str) -> String {
+    let deadline_end = wait.match_indices(" until ").find_map(|(at, until)| {
+        let start = at + until.len();
+        leading_moment(&wait[start..])?;
+        let end = start + MOMENT_BYTES;
+        wait[end..].starts_with([',', ';']).then_some(end)
+    });
+    let mut wait = wait.to_owned();
+    if let Some(end) = deadline_end {
+        wait.insert_str(end, " at the latest");
+    }
+    with_plain_times(&wait)
+}
+
+/// Writes each moment in a stored text as [`utc`] does.
+pub(crate) fn with_plain_times(text: &str) -> String {
+    let mut plain = String::new();
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        if let Some(moment) = leading_moment(rest) {
+            plain.push_str(&utc(moment));
+            rest = &rest[MOMENT_BYTES..];
+        } else {
+            plain.push(first);
+            rest = &rest[first.len_utf8()..];
+        }
+    }
+    plain
+}
+
+/// The moment that a text begins with, exactly as regraft stores one.
+fn leading_moment(text: &str) -> Option<Timestamp> {
+    let start = text.get(..MOMENT_BYTES)?;
+    Timestamp::parse_rfc3339(start).filter(|moment| moment.to_rfc3339() == start)
 }
 
 /// Like [`waiting`], but a request for a decision leaves out its commands and its deadline, which [`next`] gives.
@@ -59,7 +99,9 @@ pub fn waiting_briefly(incident: &Incident) -> String {
 
 fn awaits_decision(incident: &Incident) -> bool {
     let request = waits::decision(incident);
-    request.reason.is_empty() && incident.waits_for == request.to_string()
+    // An older member has another placeholder for the reason.
+    let wait = incident.waits_for.replace("--reason ...", "--reason WHY");
+    request.reason.is_empty() && wait == request.to_string()
 }
 
 /// The one thing that comes next, and who does it.
@@ -107,7 +149,7 @@ pub fn next(document: &IncidentDocument) -> String {
             "regraft will commit the repair once its rate limits allow it. `regraft approve {id} --diff {hash}` commits it now."
         ),
         Phase::Proposed => format!(
-            "{} must run `regraft approve {id} --diff {hash}` or `regraft veto {id} --reason ...`, before {}",
+            "{} must run `regraft approve {id} --diff {hash}` or `regraft veto {id} --reason WHY`, before {}",
             waits::approver(incident, "someone"),
             utc(incident.deadline)
         ),
@@ -124,10 +166,10 @@ pub fn next(document: &IncidentDocument) -> String {
             utc(incident.deadline)
         ),
         Phase::Planned | Phase::Locked => {
-            format!("regraft is about to commit the repair; to stop it, run `regraft veto {id} --reason ...`")
+            format!("regraft is about to commit the repair; to stop it, run `regraft veto {id} --reason WHY`")
         }
         Phase::Committed => format!(
-            "regraft is checking that every cluster stays healthy. It will wait for that until {}",
+            "regraft is checking that every cluster stays healthy. If it cannot verify that by {}, it gives up.",
             utc(incident.deadline)
         ),
     }
@@ -187,7 +229,7 @@ fn after_end(document: &IncidentDocument) -> String {
 pub fn answered(answer: &Answer) -> String {
     match answer {
         Answer::Passed => "passed".to_owned(),
-        Answer::Wait(until) => format!("wait until {until}"),
+        Answer::Wait(until) => format!("wait until {}", utc(*until)),
         Answer::Propose => "propose".to_owned(),
         Answer::Refused => "refused".to_owned(),
     }
@@ -209,5 +251,20 @@ pub fn after_colon(text: &str) -> String {
     match text {
         "" => String::new(),
         text => format!(": {text}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_of_a_wait_is_a_deadline_without_milliseconds() {
+        let stored = "é until 2027-01-15T08:06:00.250Z, because ada froze it at 2027-01-15T07:00:00.000Z; to end the wait, push";
+        assert_eq!(
+            wait_in_words(stored),
+            "é until 2027-01-15 08:06:00 UTC at the latest, because ada froze it at 2027-01-15 07:00:00 UTC; to end the wait, push"
+        );
+        assert_eq!(wait_in_words("a lock until noon"), "a lock until noon");
     }
 }

@@ -8,6 +8,7 @@ mod actions;
 mod causes;
 mod quoting;
 mod sentences;
+mod timeline;
 
 pub use account::{Account, Figure};
 pub use causes::{Causes, EarlierRepair, LayerCauses};
@@ -15,7 +16,7 @@ pub use causes::{Causes, EarlierRepair, LayerCauses};
 use crate::incident::{CommitDocument, IncidentDocument, vetoable};
 use crate::score::graded;
 use crate::unresolved::Unresolved;
-use crate::words::{after_colon, next};
+use crate::words::{after_colon, next, with_plain_times};
 use regraft_model::config::Mode;
 use regraft_model::id::{
     ApplicationName, BranchName, ClusterName, IncidentId, PlanId, RepositoryName,
@@ -28,7 +29,7 @@ use regraft_model::signal::SignalClass;
 use regraft_model::source::Revision;
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
-use regraft_model::{StepReason, words};
+use regraft_model::words;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -281,7 +282,10 @@ impl Story {
             headline: sentences::headline(document) + &sentences::since_the_end(document),
             why: account.summary(),
             account,
-            detail: outcome.map_or_else(|| sentences::waits(incident), |it| quoted(&it.message)),
+            detail: outcome.map_or_else(
+                || sentences::waits(incident),
+                |outcome| with_plain_times(&quoted(&outcome.message)),
+            ),
             since: seen
                 .iter()
                 .map(|it| it.since)
@@ -300,7 +304,7 @@ impl Story {
             timeline: incident
                 .steps
                 .iter()
-                .map(|step| for_people(incident, step))
+                .map(|step| timeline::for_people(incident, step))
                 .collect(),
             next: next(document),
             suspended: document.suspended.clone(),
@@ -322,21 +326,6 @@ impl Story {
         quoting::quote_others(&mut story);
         story
     }
-}
-
-/// The state records a lock with its fence, which means nothing to a reader.
-fn for_people(incident: &Incident, step: &Step) -> Step {
-    let mut step = step.clone();
-    // Before format 5, the message of a wait had no fixed form.
-    if incident.details.is_some()
-        && StepReason::parse(&step.reason).is_some_and(StepReason::is_wait)
-    {
-        step.message.insert_str(0, "waits for ");
-    }
-    if step.reason == StepReason::LockGranted.as_str() {
-        "no other repair may run here until this one ends".clone_into(&mut step.message);
-    }
-    step
 }
 
 /// The node of the plan. An incident may have several, and its story begins with that one.

@@ -48,23 +48,16 @@ pub fn description(story: &Story, repair: &Repair, link: Option<&str>) -> String
         page.headline(&account.impact);
     }
     cause(&mut page, story);
-    let has_figures = !account.figures.is_empty();
-    if has_figures {
+    if !account.figures.is_empty() {
         page.heading("Before and after the failure began");
         page.figures(&account.figures, SHORT_LIST_BYTES_MAX);
-    }
-    // The impact has the evidence of a signal, and the figures have that of failing requests.
-    let shows_evidence = !has_figures && story.class.signal().is_none() && !story.seen.is_empty();
-    if shows_evidence {
-        page.heading("Evidence");
-        page.code("text", &evidence(story), EVIDENCE_BYTES_MAX);
     }
     change(&mut page, story, repair);
     decision(&mut page, story, repair);
     if let Some(link) = link {
         page.link("Open the incident in the dashboard", link);
     }
-    if !shows_evidence && !story.seen.is_empty() {
+    if !story.seen.is_empty() {
         page.folded("Evidence", |page| {
             page.code("text", &evidence(story), EVIDENCE_BYTES_MAX)
         });

@@ -136,7 +136,7 @@ fn proposed() -> Story {
         ],
         rejected: vec![Rejected { alternative: "restart".into(), message: "the image stays the same".into() }],
         timeline: Vec::new(),
-        next: "someone must run `regraft approve shop-42 --diff dddddddddddd` or `regraft veto shop-42 --reason ...`".into(),
+        next: "someone must run `regraft approve shop-42 --diff dddddddddddd` or `regraft veto shop-42 --reason WHY`".into(),
         suspended: None,
         can_approve: true,
         can_veto: true, acknowledged_by: None,

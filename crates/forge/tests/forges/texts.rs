@@ -13,6 +13,17 @@ fn description(story: &Story) -> String {
     text::description(story, story.repair.as_ref().unwrap(), Some(link))
 }
 
+#[test]
+fn the_evidence_of_failing_pods_comes_after_the_diff() {
+    let text = description(&changed(|story, _| story.account.figures.clear()));
+    let (before, after) = text.split_once("<details").unwrap();
+    assert!(
+        before.contains("diff\n") && !before.contains("Evidence"),
+        "{text}"
+    );
+    assert!(after.contains("Evidence"), "{text}");
+}
+
 /// Snapshots show the invisible character.
 fn shown(text: &str) -> String {
     text.replace('\u{2060}', "¦")

@@ -181,7 +181,7 @@ fn a_proposal_says_how_to_approve_it() {
         story::Extent::All,
     );
     let next = story.lines().last().unwrap_or_default();
-    insta::assert_snapshot!(next, @"  someone must run `regraft approve storefront-41 --diff 0123456789ab` or `regraft veto storefront-41 --reason ...`, before 2027-01-15T08:06:00.000Z");
+    insta::assert_snapshot!(next, @"  someone must run `regraft approve storefront-41 --diff 0123456789ab` or `regraft veto storefront-41 --reason WHY`, before 2027-01-15 08:06:00 UTC");
 }
 
 #[test]
