@@ -4,8 +4,10 @@ use super::page::Page;
 use super::table::{Shown, Width, one_line, or_dash, table, table_where};
 use regraft_api::{
     ApplicationDocument, ClusterDocument, Contact, ListedIncident, MemberDocument, MetricsSource,
-    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, waiting, waiting_briefly,
+    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, class_name, waiting,
+    waiting_briefly,
 };
+use regraft_model::Cause;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::impact::VerifiedBy;
@@ -188,6 +190,8 @@ fn measured(metrics: &MetricsSource, now: Timestamp) -> String {
 
 pub(super) fn incidents(mut rows: Vec<ListedIncident>, look: Look) -> String {
     rows.sort_by_key(|row| Reverse(row.opened_at));
+    // Scripts read the class and the cause as the stored words.
+    let is_terminal = matches!(look.width, Width::Columns(_));
     table_where(
         look.width,
         [
@@ -209,12 +213,21 @@ pub(super) fn incidents(mut rows: Vec<ListedIncident>, look: Look) -> String {
         },
         rows.into_iter().map(|row| {
             let clusters: Vec<&str> = row.targets.keys().map(|name| name.as_str()).collect();
+            let cause = row.diagnosis.as_ref().map(|diagnosis| diagnosis.cause);
             [
                 row.id.to_string(),
-                row.class.to_string(),
-                row.diagnosis
-                    .as_ref()
-                    .map_or_else(dash, |it| it.cause.to_string()),
+                if is_terminal {
+                    class_name(&row)
+                } else {
+                    row.class.to_string()
+                },
+                match (cause, row.suspects()) {
+                    (Some(Cause::Change), [one]) if is_terminal => {
+                        format!("commit {}", one.short())
+                    }
+                    (Some(Cause::Change), _) if is_terminal => "a commit".to_owned(),
+                    _ => cause.map_or_else(dash, |cause| cause.to_string()),
+                },
                 row.phase.to_string(),
                 row.outcome
                     .as_ref()
@@ -225,9 +238,7 @@ pub(super) fn incidents(mut rows: Vec<ListedIncident>, look: Look) -> String {
                 short(row.repairs().last().map(|it| it.committed)),
                 match row.unresolved {
                     Some(state) => format!("the service to recover ({})", unresolved(state)),
-                    None if row.is_open() && matches!(look.width, Width::Columns(_)) => {
-                        waiting_briefly(&row)
-                    }
+                    None if row.is_open() && is_terminal => waiting_briefly(&row),
                     None if row.is_open() => waiting(&row),
                     None => String::new(),
                 },

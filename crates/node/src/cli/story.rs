@@ -4,8 +4,8 @@ use super::listing::{self, Look};
 use super::page::Page;
 
 use regraft_api::{
-    HASH_CHARS_SHOWN, IncidentDocument, Repair, Situation, Story, after_colon, age, answered,
-    delivered, standing,
+    HASH_CHARS_SHOWN, IncidentDocument, Repair, Situation, Story, after_colon, answered, delivered,
+    standing,
 };
 use regraft_model::Cause;
 use regraft_model::finding::{Change, Finding};
@@ -55,14 +55,9 @@ pub(super) fn incident(
     if let Some(unresolved) = story.unresolved {
         out.line(&format!("  ! {}", listing::unresolved(unresolved)));
     }
-    impact(&mut out, situation, look);
+    impact(&mut out, &story, situation);
     out.heading(&story.headline);
-    if !story.why.is_empty() {
-        out.line(&format!("  {}", story.why));
-    }
-    if let Some(pull) = &document.pull_request {
-        out.whole(&format!("  pull request: {}", pull.url));
-    }
+    cause(&mut out, &story);
     if !story.experiment.is_empty() {
         out.line(&format!(
             "  This happened during an experiment: {}",
@@ -70,7 +65,7 @@ pub(super) fn incident(
         ));
     }
     match extent {
-        Extent::Summary => summary(&mut out, incident, &story),
+        Extent::Summary => summary(&mut out, document, &story),
         Extent::All => details(&mut out, document, &story),
     }
     out.heading("What comes next");
@@ -85,14 +80,63 @@ pub(super) fn incident(
     out.into_text()
 }
 
-fn summary(out: &mut Page, incident: &Incident, story: &Story) {
-    let findings = incident
+/// The likely cause with its links, and what a reviewer must know.
+fn cause(out: &mut Page, story: &Story) {
+    let account = &story.account;
+    if !account.cause.is_empty() {
+        out.line(&format!("  {}", account.cause));
+    }
+    for suspect in &story.suspects {
+        if let Some(link) = &suspect.link {
+            let page = link
+                .pull_request
+                .map_or("Commit", |_| "Pull request of commit");
+            out.whole(&format!(
+                "  {page} {}: {}",
+                suspect.revision.short(),
+                link.url
+            ));
+        }
+    }
+    let notes = account.caveats.iter().chain([&account.obstacle]);
+    for note in notes.filter(|note| !note.is_empty()) {
+        out.line(&format!("  {note}"));
+    }
+}
+
+fn figures(out: &mut Page, story: &Story) {
+    if !story.account.figures.is_empty() {
+        out.heading("Before and after the failure began");
+    }
+    for row in &story.account.figures {
+        out.line(&format!(
+            "  {}: {} before, {} after",
+            row.name, row.before, row.after
+        ));
+    }
+}
+
+fn repair_link(out: &mut Page, document: &IncidentDocument) {
+    if let Some(pull) = &document.pull_request {
+        out.whole(&format!(
+            "  regraft's pull request with this repair: {}",
+            pull.url
+        ));
+    }
+}
+
+fn summary(out: &mut Page, document: &IncidentDocument, story: &Story) {
+    let findings = document
+        .incident
         .targets
         .values()
         .flatten()
         .flat_map(|finding| &finding.symptom.evidence);
     let first = findings.min_by_key(|evidence| evidence.object.kind != "Pod");
-    if let Some(evidence) = first.filter(|evidence| !story.why.contains(&evidence.text)) {
+    if let Some(evidence) = first
+        && story.account.figures.is_empty()
+        && !story.why.contains(&evidence.text)
+    {
         out.line(&format!(
             "  {}{}",
             evidence.object,
@@ -117,6 +161,7 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
     {
         out.line(&format!("  {}", causes.summary));
     }
+    figures(out, story);
     attempts(out, story);
     if let Some(repair) = &story.repair {
         let commit = repair
@@ -128,6 +173,7 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
             commit.unwrap_or_default(),
             repair.subject
         ));
+        repair_link(out, document);
         let is_header = |line: &&str| {
             ["diff --git ", "index "]
                 .iter()
@@ -169,6 +215,7 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
 
 fn details(out: &mut Page, document: &IncidentDocument, story: &Story) {
     let incident = &document.incident;
+    figures(out, story);
     timeline(out, story);
     evidence(out, incident);
     diagnosis(out, story);
@@ -184,6 +231,7 @@ fn details(out: &mut Page, document: &IncidentDocument, story: &Story) {
             out.heading(what);
         }
     }
+    repair_link(out, document);
     guards(out, &story.guards, &story.rejected);
     if let Some(lock) = &document.lock {
         out.heading("Lock");
@@ -204,14 +252,19 @@ fn details(out: &mut Page, document: &IncidentDocument, story: &Story) {
     }
 }
 
-fn impact(out: &mut Page, situation: &Situation, look: Look) {
-    if !situation.impact.is_empty() {
+/// The symptom comes first: request metrics alone say nothing of crashing pods.
+fn impact(out: &mut Page, story: &Story, situation: &Situation) {
+    let symptom = &story.account.impact;
+    if !symptom.is_empty() || !situation.impact.is_empty() {
         out.heading("Impact");
     }
+    if !symptom.is_empty() {
+        out.line(&format!("  {symptom}"));
+    }
     for row in &situation.impact {
-        let (workload, since) = (row.workload.qualified_name(), age(row.since, look.now));
+        let workload = row.workload.qualified_name();
         out.line(&format!(
-            "  {workload} in {}, starting {since} ago: {}",
+            "  {workload} in {}: {}",
             row.cluster,
             row.summary()
         ));

@@ -120,6 +120,47 @@ fn the_summary_of_an_incident_has_its_diff_and_no_passed_guard() {
 }
 
 #[test]
+fn the_summary_of_an_incident_has_the_figures_and_says_whose_pull_request_each_is() {
+    let mut document = verified_incident();
+    document["pullRequest"] = json!({"url": "https://git.example/pulls/4", "number": 4});
+    document["suspects"] = json!([{"revision": "b".repeat(40), "author": "Ada", "subject": "Shrink", "at": 1,
+        "link": {"url": "https://git.example/pulls/2", "pullRequest": 2, "title": "Shrink"}}]);
+    let mut document: IncidentDocument = serde_json::from_value(document).unwrap();
+    for finding in document.incident.targets.values_mut().flatten() {
+        "35% of requests fail, usually 0%".clone_into(&mut finding.symptom.evidence[0].text);
+    }
+    let situation = regraft_api::Situation::default();
+    let text = story::incident(&document, &situation, LOOK, story::Extent::Summary);
+    let mut rest = text.as_str();
+    for expected in [
+        "Impact\n  The pods of storefront",
+        "Pull request of commit bbbbbbbb: https://git.example/pulls/2",
+        "0% before, 35% after",
+        "regraft's pull request with this repair: https://git.example/pulls/4",
+    ] {
+        assert!(rest.contains(expected), "{expected} in {text}");
+        rest = rest.split_once(expected).unwrap().1;
+    }
+}
+
+#[test]
+fn a_terminal_calls_an_oom_kill_by_its_name_and_a_pipe_keeps_the_class() {
+    let class = regraft_model::FailureClass::CrashLoopBackOff;
+    let shown = |width| {
+        let mut listed: regraft_api::ListedIncident =
+            serde_json::from_value(verified_incident()["incident"].clone()).unwrap();
+        listed.incident.class = class.into();
+        for finding in listed.incident.targets.values_mut().flatten() {
+            finding.symptom.class = class;
+            "exit code 137: OOMKilled".clone_into(&mut finding.symptom.evidence[0].text);
+        }
+        listing::incidents(vec![listed], listing::Look { width, ..LOOK })
+    };
+    assert!(shown(table::Width::Columns(120)).contains("OOMKilled"));
+    assert!(shown(table::Width::Endless).contains("CrashLoopBackOff"));
+}
+
+#[test]
 fn the_story_of_an_incident_fits_a_terminal() {
     let document: IncidentDocument = serde_json::from_value(verified_incident()).unwrap();
     let width = table::Width::Columns(100);
