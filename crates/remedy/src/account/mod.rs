@@ -18,7 +18,7 @@ use regraft_model::text::truncate;
 /// Most names in a sentence.
 const MAX_NAMES: usize = 3;
 /// The words that may begin a clause of regraft. Any other first word may be a name, which must keep its case.
-const FIRST_WORDS: [&str; 29] = [
+const FIRST_WORDS: [&str; 30] = [
     "a",
     "an",
     "another",
@@ -32,6 +32,7 @@ const FIRST_WORDS: [&str; 29] = [
     "latency",
     "many",
     "memory",
+    "metrics",
     "more",
     "no",
     "nobody",
