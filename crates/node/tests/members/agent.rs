@@ -216,7 +216,7 @@ fn an_agents_certificate_opens_only_its_own_cluster() {
     hub.trio.make_certificate(&["agent", "other"]);
     let other = hub.agent("agent-other", hub.ports[0].number(), &kubeconfig);
     let other = Process::start("agent", &other, &at.join("other.log")).unwrap();
-    wait_logged(other.log(), "add `{name: other, agent: true}`");
+    wait_logged(other.log(), "has `{name: other, agent: true}`");
     wait_logged(
         hub.trio.members[0].log(),
         "rejected an agent, because its cluster is not configured",
