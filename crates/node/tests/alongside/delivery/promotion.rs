@@ -52,8 +52,9 @@ fn play(policy: &str) {
         );
     }
     let bad_pull = stage.propose("web-staging", "1.0.0", "crash-2.0.0");
-    let bad = stage.merge(&bad_pull);
-    let good = stage.merge(&stage.propose("cart-staging", "1.0.0", "1.1.0"));
+    let good_pull = stage.propose("cart-staging", "1.0.0", "1.1.0");
+    // The second merge has to come before the revert, or its commit would contain the repair and rightly pass the gate.
+    let (bad, good) = (stage.merge(&bad_pull), stage.merge(&good_pull));
     stage.analyse("web-staging", "crash-2.0.0");
     stage.analyse("cart-staging", "1.1.0");
 
