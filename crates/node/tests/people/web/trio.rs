@@ -6,7 +6,7 @@ use regraft_testbed::fleet::list;
 use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, WorkClone, wait};
 use regraft_web::ROUTES;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -71,6 +71,21 @@ impl Stage {
         person.write(".regraft/policies.yaml", POLICY).unwrap();
         person.write(SECRET_FILE, &secret(PASSWORDS[0])).unwrap();
         person.publish("Propose repairs in one cluster").unwrap();
+        // The first leader may take all applications, and spreads them seconds later. Their new members then connect.
+        let are_spread = |found: &Value| {
+            let members: BTreeSet<_> = list(found)
+                .filter_map(|row| row["member"].as_u64())
+                .collect();
+            (members.len() == 3).then_some(()).ok_or(found.to_string())
+        };
+        fleet
+            .wait_for(
+                "each member has an application",
+                BOUND,
+                &["get", "applications"],
+                are_spread,
+            )
+            .unwrap();
         fleet.wait_verified(BOUND).unwrap();
         let ada = Visitor::default();
         let mut stage = Self { fleet, person, ada };
@@ -80,6 +95,10 @@ impl Stage {
 
     fn every_member_shows_the_fleet_and_what_only_one_of_them_knows(&mut self) {
         let all = self.fleet.ask_any(&["get", "applications"]).unwrap();
+        for id in 1..=3 {
+            let is_ready = |clusters: &Value| clusters["items"][0]["connection"] == "Ready";
+            self.wait(id, "clusters?search=eu-west", is_ready);
+        }
         for id in 1..=3 {
             let overview = self.read(id, "overview");
             assert_eq!(overview["targets"], list(&all).count(), "{overview}");
@@ -94,8 +113,6 @@ impl Stage {
             );
             let drift = self.read(id, "applications/storefront/drift");
             assert_eq!(drift["outcome"], "Same", "{drift}");
-            let clusters = self.read(id, "clusters?search=eu-west");
-            assert_eq!(clusters["items"][0]["connection"], "Ready", "{clusters}");
         }
         for (path, meant) in [
             ("applications/storefrnt", "did you mean `storefront`"),
