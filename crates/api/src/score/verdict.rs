@@ -226,42 +226,41 @@ fn obstacle(incident: &Incident) -> Option<&'static str> {
     let outcome = incident.outcome.as_ref()?.kind;
     match (objection, outcome) {
         _ if incident.plan.is_none() && outcome == OutcomeKind::Recovered => {
-            Some("the symptom went away by itself")
+            Some("the symptom passed by itself")
         }
         _ if incident.plan.is_none() && outcome == OutcomeKind::Superseded => {
-            Some("a person acted before regraft did")
+            Some("a person was quicker")
         }
         (Some(result), _) => Some(in_words(result.guard)),
         _ => (incident.plan.is_none() && incident.attempts.is_empty())
-            .then_some("regraft found no commit to revert and no other repair for the cause"),
+            .then_some("no commit or action fitted the cause"),
     }
 }
 
+/// These texts, like those of [`obstacle`], are keys of `heldBack` in the JSON of a report, so they must not change.
 const fn in_words(guard: Guard) -> &'static str {
     match guard {
-        Guard::Suspended => "repairs were suspended",
-        Guard::Frozen => "the configuration was invalid, or the Git history was rewritten",
+        Guard::Suspended => "healing was suspended",
+        Guard::Frozen => "the configuration was broken, or the history rewritten",
         Guard::Evidence => "the evidence did not prove a cause",
         Guard::Storm => "many workloads failed at once",
-        Guard::Mode => "the mode required approval",
+        Guard::Mode => "the mode asked for a person",
         Guard::PartialFailure => "the release worked in another cluster",
         Guard::DangerousObjects => "the repair was risky",
         Guard::SharedFiles => "other applications read the same files",
-        Guard::OtherInstallation => "another regraft installation repairs the same files",
+        Guard::OtherInstallation => "another installation repairs there",
         Guard::Veto => "a person had vetoed the repair",
-        Guard::Ineffective => "the same repair had already failed",
+        Guard::Ineffective => "the repair had not helped before",
         Guard::ConcurrentRepairs => "another repair was under way",
         Guard::ActionRate | Guard::SameAction | Guard::Cooldown => {
             "the policy's limit of repairs was reached"
         }
-        Guard::Playbook => "no playbook rule matched",
+        Guard::Playbook => "no rule of the playbook fitted",
         Guard::Boundaries => "a Boundary forbade it",
-        Guard::HandsOff => "another controller was changing the same objects",
+        Guard::HandsOff => "another controller was at work",
         Guard::Nodes => "the cluster could not spare the node",
         Guard::Admission => "the cluster would have refused the repair",
-        Guard::Deployer => {
-            "Flux or Argo CD needed manual action, or regraft could not check the repair by building it"
-        }
+        Guard::Deployer => "the deployer needed a person, or no build proved the repair",
     }
 }
 
@@ -352,5 +351,17 @@ mod tests {
             [trust(0, 1), trust(1, 2), trust(9, 0)],
             [Trust::TooFew, Trust::Unsafe, Trust::Safe]
         );
+    }
+}
+
+#[cfg(test)]
+mod released_keys {
+    use super::*;
+
+    #[test]
+    fn the_reasons_of_a_report_keep_their_released_words() {
+        assert_eq!(in_words(Guard::Mode), "the mode asked for a person");
+        assert_eq!(in_words(Guard::Suspended), "healing was suspended");
+        assert_eq!(in_words(Guard::Playbook), "no rule of the playbook fitted");
     }
 }
