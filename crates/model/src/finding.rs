@@ -336,6 +336,9 @@ pub struct TargetStatus {
     /// The release that `applied` belongs to; since format 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release: Option<Box<crate::history::Release>>,
+    /// The sources that regraft had, and that give no evidence now; since format 6.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blind_spots: Vec<crate::sight::BlindSpot>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched

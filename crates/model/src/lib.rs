@@ -55,6 +55,7 @@ pub mod release;
 mod released;
 pub mod report;
 pub mod selector;
+pub mod sight;
 pub mod signal;
 pub mod source;
 pub mod sources;

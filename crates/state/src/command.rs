@@ -26,9 +26,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Newest format that this version reads. 2 added envelopes with an [`Operation`], 3 the fields of [`TROUBLE_FORMAT`], 4
-/// those of [`STATUS_FORMAT`], and 5 those of [`EFFECT_FORMAT`]. Never propose a format that a member does not know: it would
-/// halt, or drop fields.
-pub const NEWEST_FORMAT: u32 = 5;
+/// those of [`STATUS_FORMAT`], 5 those of [`EFFECT_FORMAT`], and 6 those of [`SIGHT_FORMAT`]. Never propose a format that a
+/// member does not know: it would halt, or drop fields.
+pub const NEWEST_FORMAT: u32 = 6;
 /// Format of envelopes with a [`Command`].
 pub const COMMAND_FORMAT: u32 = 1;
 /// Format of envelopes with an [`Operation`].
@@ -44,6 +44,8 @@ pub const TROUBLE_FORMAT: u32 = 3;
 pub const STATUS_FORMAT: u32 = 4;
 /// The same for the fields whose documentation says "since format 5".
 pub const EFFECT_FORMAT: u32 = 5;
+/// The same for the fields whose documentation says "since format 6".
+pub const SIGHT_FORMAT: u32 = 6;
 
 /// A log entry: the leader's time and the proposer's bytes.
 #[derive(Clone, PartialEq, Eq, prost::Message)]

@@ -3,7 +3,9 @@
 //! During an upgrade, the state keeps the newest format that all members read ([`crate::format`]). An older member would
 //! drop or refuse a newer feature, and then hold another state than the rest (I4). So nobody uses the feature until then.
 
-use crate::command::{EFFECT_FORMAT, OPERATION_FORMAT, STATUS_FORMAT, TROUBLE_FORMAT};
+use crate::command::{
+    EFFECT_FORMAT, OPERATION_FORMAT, SIGHT_FORMAT, STATUS_FORMAT, TROUBLE_FORMAT,
+};
 use crate::transaction::Transaction;
 use crate::{Halt, table};
 
@@ -66,6 +68,8 @@ pub enum Feature {
     History,
     /// Signals about the backends of routes, the shift of their weights, and the replacement of nodes.
     Rerouting,
+    /// Statuses list the sources that give no evidence, and operators retire sources.
+    Sight,
 }
 
 impl Feature {
@@ -79,6 +83,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
+            Sight => SIGHT_FORMAT,
         }
     }
 }
