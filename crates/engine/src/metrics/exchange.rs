@@ -2,7 +2,7 @@
 //!
 //! Expected flow: each round shares the workload that has waited longest (`ShareBaselines`), and recalls a few new ones (`Recall`
 //! -> `Recalled`). Baselines of the same cluster come before those of peers, so a member that takes over a target continues from
-//! them.
+//! them. A workload does not wait for its next turn once another of its metrics has enough samples.
 //!
 //! Guarantees: at most [`SHARES_A_MINUTE`] shares. If an hour is too short for all workloads, each is shared less often.
 //! Assumptions: none; a lost share or answer is repeated.
@@ -14,6 +14,7 @@ use super::replicas::workloads;
 use crate::baselines::{own, peers, share_summary};
 use crate::{Effect, Intent, Level, MemberState, Outbox, Sources};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
+use regraft_signals::metrics::Maturity;
 use regraft_signals::monitor::Monitor;
 use regraft_state::view::Baselines;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +44,21 @@ pub(crate) struct Exchange {
 struct Due {
     share: Timestamp,
     recall: Timestamp,
+    /// The workload's maturity at the last recall and the last share.
+    exchanged: Maturity,
+}
+
+impl Due {
+    /// Brings the recall or the share forward if more metrics can take part than last time.
+    fn at(mut self, maturity: Maturity) -> Self {
+        if maturity.comparable > self.exchanged.comparable {
+            self.recall = Timestamp::default();
+        }
+        if maturity.shareable > self.exchanged.shareable {
+            self.share = Timestamp::default();
+        }
+        self
+    }
 }
 
 impl Metrics {
@@ -63,14 +79,15 @@ impl Metrics {
         let mut is_idle = true;
         for (target, workload, monitor) in self.known_workloads(state, sources) {
             is_idle = false;
-            let due = self.exchange.due(&target.cluster, workload);
+            let maturity = monitor.maturity(workload);
+            let due = self.exchange.due(&target.cluster, workload).at(maturity);
             let is_first = sharing.is_none_or(|(first, ..)| due.share < first);
             if due.share <= now && is_first {
                 sharing = Some((due.share, target, workload));
             }
             if due.recall <= now && recalls.len() < RECALLS_A_ROUND && monitor.wants_peers(workload)
             {
-                recalls.push((target.clone(), workload.clone()));
+                recalls.push((target.clone(), workload.clone(), maturity));
             }
         }
         let sharing = sharing.map(|(_, target, workload)| (target.clone(), workload.clone()));
@@ -80,9 +97,10 @@ impl Metrics {
             let measured = measured.get(cluster);
             measured.is_none_or(|measured| !measured.monitor.knows(workload))
         });
-        for (target, workload) in recalls {
+        for (target, workload, maturity) in recalls {
             let due = self.exchange.due_mut(&target.cluster, &workload);
             due.recall = Timestamp(now.0 + RECALL_AGAIN_MS);
+            due.exchanged.comparable = maturity.comparable;
             let namesakes = namesakes(state, &target, &workload);
             out.push(Effect::Recall {
                 target,
@@ -153,7 +171,10 @@ impl Metrics {
             Some(_) => SHARE_AGAIN_MS,
             None => NOTHING_YET_MS,
         };
-        self.exchange.due_mut(&target.cluster, workload).share = Timestamp(now.0 + again);
+        let maturity = measured.map(|measured| measured.monitor.maturity(workload));
+        let due = self.exchange.due_mut(&target.cluster, workload);
+        due.share = Timestamp(now.0 + again);
+        due.exchanged.shareable = maturity.unwrap_or_default().shareable;
         if let Some(command) = command {
             out.propose(now, intent, command);
         }

@@ -97,6 +97,40 @@ fn a_surge_in_a_new_cluster_is_told_in_its_first_hour_with_what_another_cluster_
     }
 }
 
+/// Memory has a sample at each of these minutes, and the request rate from the third on.
+fn measure_with_late_rate(shop: &mut Shop, minutes: std::ops::Range<i64>) {
+    for minute in minutes {
+        shop.wait(60);
+        let wobble = (minute % 3) as f64;
+        let series = |metric, value: f64| {
+            metrics::series("web-5d4f9", metric, vec![(Timestamp(shop.now), value)])
+        };
+        let mut all = vec![series(Metric::Memory, 1e8 + wobble * 1e6)];
+        all.extend((minute >= 2).then(|| series(Metric::Requests, 40.0 + wobble)));
+        shop.measure(Moment::Now, Ok(all));
+    }
+    shop.wait(20);
+}
+
+#[test]
+fn a_metric_that_starts_late_is_shared_and_adopted_as_soon_as_it_has_enough_samples() {
+    let mut staging = new();
+    measure_with_late_rate(&mut staging, 0..203);
+    let shared = told(&staging).pop().unwrap();
+    assert!(shared.entries.contains_key("requests"), "{shared:?}");
+
+    let mut production = new();
+    tell(&mut production, &in_us(), shared);
+    measure_with_late_rate(&mut production, 0..23);
+    let services = production.services(&target()).unwrap();
+    let metrics = &services[0].reading.as_ref().unwrap().metrics;
+    assert_eq!(metrics.len(), 2);
+    assert!(
+        metrics.iter().all(|(.., band)| band.is_some()),
+        "{metrics:?}"
+    );
+}
+
 #[test]
 fn who_takes_a_target_over_goes_on_from_what_its_cluster_told() {
     let mut shop = new();

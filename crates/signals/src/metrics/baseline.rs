@@ -3,6 +3,7 @@
 use super::bounds::{ADOPTED_MAGNITUDE_MAX, LEVEL_MAX, VALUE_MAX, is_within, to_f32};
 use super::decay::{Decay, weight};
 use super::level::Level;
+use super::maturity::Maturity;
 use super::prior::{LocalStats, Prior};
 use super::scale::Scale;
 use super::season::{self, Season};
@@ -175,6 +176,14 @@ impl Baseline {
     /// Samples learned.
     pub(super) fn count(&self) -> u32 {
         self.count
+    }
+
+    /// Whether it has reached the samples for a comparison with peers, and those for sharing.
+    pub(super) fn maturity(&self) -> Maturity {
+        Maturity {
+            comparable: usize::from(self.count >= LOCAL_SAMPLES_MIN),
+            shareable: usize::from(self.local() >= SHARED_SAMPLES_MIN),
+        }
     }
 
     /// The summary to share with other clusters; none with too few samples, or without a scale.

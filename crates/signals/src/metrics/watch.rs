@@ -10,6 +10,7 @@ use super::alarm::{Change, Policy, SETTLING};
 use super::baseline::{AnomalyScore, Band, Baseline, FEATURES, SAMPLES_MIN, is_number};
 use super::cadence::{Arrival, Cadence};
 use super::decay::Decay;
+use super::maturity::Maturity;
 use super::prior::{Prior, merge_tails};
 use super::recurrence::Recurrence;
 use super::settings::{Limits, Settings};
@@ -183,6 +184,12 @@ impl Watch {
         self.baselines
             .iter()
             .any(|baseline| baseline.local_stats().is_some())
+    }
+
+    /// How many of its metrics can take part in an exchange with other clusters.
+    #[must_use]
+    pub fn maturity(&self) -> Maturity {
+        self.baselines.iter().map(Baseline::maturity).sum()
     }
 
     /// Whether the peers' prior still outweighs the local samples of any metric.

@@ -48,7 +48,7 @@ mod workload;
 #[cfg(test)]
 mod tests;
 
-use crate::metrics::{Anomaly, Band, Grade, Summary, Verdict};
+use crate::metrics::{Anomaly, Band, Grade, Maturity, Summary, Verdict};
 pub use ahead::Floor;
 pub use calls::Calls;
 pub use counts::{CountContext, Counters, NearbyChange};
@@ -345,6 +345,16 @@ impl Monitor {
     pub fn wants_peers(&self, workload: &ObjectKey) -> bool {
         let service = self.live(workload);
         service.is_some_and(|service| service.watch.wants_peers() || service.carried.wants_peers())
+    }
+
+    /// How many metrics of a workload can take part in an exchange with other clusters.
+    #[must_use]
+    pub fn maturity(&self, workload: &ObjectKey) -> Maturity {
+        let Some(service) = self.live(workload) else {
+            return Maturity::default();
+        };
+        let io = service.io.as_ref().map(|io| io.watch.maturity());
+        io.into_iter().chain([service.watch.maturity()]).sum()
     }
 
     /// Whether anything is known of a workload.
