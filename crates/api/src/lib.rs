@@ -90,7 +90,7 @@ pub use path::{Entrance, FailurePath};
 pub use regraft_model::waiting::is_blocked;
 pub use regraft_remedy::account::{class_name, sentence, shortened, utc};
 pub use regraft_remedy::{GitHost, HostProduct};
-pub use release_changes::changed_objects;
+pub use release_changes::{changed_fields, changed_objects};
 pub use replay::{Difference, ReplayDocument, ReplayResult, Replayed};
 pub use repository::{ProblemDocument, RepositoryDocument};
 pub use rollback::RollbackDocument;

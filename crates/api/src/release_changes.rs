@@ -43,10 +43,8 @@ pub fn changed_objects(before: &[Object], after: &[Object]) -> Vec<String> {
                 changes.push(format!("changed {name}"))
             }
             (Some(old), Some(new)) => {
-                let mut differences = Vec::new();
-                compare(&mut Vec::new(), (&old.0, &new.0), &mut differences);
+                let mut differences = differences(old, new);
                 differences.retain(|difference| !difference.is_new_version());
-                differences.sort_by_key(Difference::is_metadata);
                 let text = format!("{name}: {}", fields(&differences));
                 match differences.first() {
                     Some(first) if first.is_metadata() => minor.push(text),
@@ -58,6 +56,24 @@ pub fn changed_objects(before: &[Object], after: &[Object]) -> Vec<String> {
     }
     changes.extend(minor);
     changes
+}
+
+/// The fields in which two versions of an object differ, images included: `replicas 2 → 4, image web:1 → web:2`. None for a
+/// secret object, or if they are equal.
+#[must_use]
+pub fn changed_fields(before: &Object, after: &Object) -> Option<String> {
+    if before == after || is_secret(before) || is_secret(after) {
+        return None;
+    }
+    Some(fields(&differences(before, after)))
+}
+
+/// Changes of labels and annotations come last.
+fn differences<'a>(before: &'a Object, after: &'a Object) -> Vec<Difference<'a>> {
+    let mut differences = Vec::new();
+    compare(&mut Vec::new(), (&before.0, &after.0), &mut differences);
+    differences.sort_by_key(Difference::is_metadata);
+    differences
 }
 
 fn by_key(objects: &[Object]) -> BTreeMap<ObjectKey, &Object> {
@@ -254,6 +270,16 @@ mod tests {
         let objects = |all: &[Value]| all.iter().cloned().map(Object).collect::<Vec<_>>();
         let changes = changed_objects(&objects(before), &objects(after));
         assert_eq!(changes.join("; "), expected);
+    }
+
+    #[test]
+    fn the_fields_of_one_object_name_each_image_once() {
+        let before = Object(web(1, json!({})));
+        for image in ["web:2", "web:latest"] {
+            let after = Object(web(2, json!({"image": image})));
+            let expected = format!("replicas 1 → 2, image web:1 → {image}");
+            assert_eq!(changed_fields(&before, &after), Some(expected));
+        }
     }
 
     #[test]

@@ -166,31 +166,13 @@ fn content(object: &Object) -> Value {
     content
 }
 
-/// `Deployment web (image web:1 → web:2; replicas 1 → 2)`.
+/// `Deployment web (replicas 1 → 2, image web:1 → web:2)`.
 fn changes(live: &Object, applied: &Object) -> String {
     let name = named(&live.key());
-    let [before, after] = [live, applied].map(|object| [Object(content(object))]);
-    let images = images(live).into_iter().zip(images(applied));
-    let mut parts: Vec<_> = images
-        .filter(|(old, new)| old != new)
-        .map(|(old, new)| one_line(&format!("image {old} → {new}")))
-        .collect();
-    let fields = regraft_api::changed_objects(&before, &after).pop();
-    parts.extend(fields.and_then(|text| Some(text.split_once(": ")?.1.to_owned())));
-    if parts.is_empty() {
-        name
-    } else {
-        format!("{name} ({})", parts.join("; "))
+    match regraft_api::changed_fields(&Object(content(live)), &Object(content(applied))) {
+        Some(fields) => format!("{name} ({fields})"),
+        None => name,
     }
-}
-
-fn images(object: &Object) -> Vec<&str> {
-    let containers = object.0["spec"]["template"]["spec"]["containers"].as_array();
-    containers
-        .into_iter()
-        .flatten()
-        .filter_map(|container| container["image"].as_str())
-        .collect()
 }
 
 fn named(key: &ObjectKey) -> String {
