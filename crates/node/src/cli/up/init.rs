@@ -7,7 +7,7 @@ use super::folders::{self, FolderArgs, choice, fleet_file, shown};
 use super::person::Person;
 use super::{Context, ModeArg, alongside, folder, for_shell, print, unconfigured, url, usage};
 use crate::cli::access::source_access;
-use crate::cli::lock;
+use crate::cli::{lock, started};
 use clap::Args;
 use regraft_config::Purpose;
 use regraft_manifests::Sources;
@@ -76,8 +76,13 @@ pub(in crate::cli) fn run(args: &InitArgs, config: Option<&Path>) -> Result<(), 
 }
 
 fn running(sources: &Sources, config: Option<&Path>) -> Result<Option<Running>, Failure> {
-    let member = config.and_then(|path| regraft_config::read(path, Purpose::Ask).ok());
-    let repositories = member.iter().flat_map(|member| &member.repositories);
+    // The member that was started last may deploy another repository than the one in the default folder does.
+    let default = started::default_folder().map(|folder| folder.join(started::CONFIG_FILE));
+    let members: Vec<_> = [config, default.as_deref()]
+        .into_iter()
+        .filter_map(|path| regraft_config::read(path?, Purpose::Ask).ok())
+        .collect();
+    let repositories = members.iter().flat_map(|member| &member.repositories);
     let mut own = repositories.filter(|repository| {
         let mut remotes = sources.remotes().iter();
         remotes.any(|remote| url::is_remote(remote, sources.root(), &repository.url))
