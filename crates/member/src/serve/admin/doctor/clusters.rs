@@ -9,8 +9,9 @@ use regraft_model::apply::{NAMESPACE_MISSING, NO_SUCH_KIND};
 use regraft_model::deployer::Tool;
 use regraft_model::finding::TargetStatus;
 use regraft_model::finding::{SyncState, SyncStatus};
+use regraft_model::time::Seconds;
 use regraft_model::{Application, ClusterName};
-use regraft_process::failure;
+use regraft_process::{clock, failure};
 use regraft_state::view::View;
 use regraft_wire::admin::v1 as wire;
 use std::collections::BTreeSet;
@@ -19,6 +20,8 @@ use std::collections::BTreeSet;
 const MAX_NAMESPACES: usize = 5;
 /// Most targets that get a failed check of their own.
 const MAX_STUCK_LISTED: usize = 10;
+/// A target that regraft has not read within this time is stuck, and no longer starting.
+const START_TIME: Seconds = Seconds(60);
 /// Reasons for which regraft keeps retrying an apply, although it cannot succeed until somebody changes the cluster.
 const CLUSTER_LACKS: [&str; 6] = [
     NAMESPACE_MISSING,
@@ -75,7 +78,10 @@ fn applications(view: &View) -> Vec<Check> {
     }
     let statuses = view.statuses.values();
     let mut stuck: Vec<_> = statuses.filter(|status| is_stuck(&status.sync)).collect();
-    let is_starting = |status: &TargetStatus| status.sync.is(SyncReason::NotReadYet);
+    let now = clock::now();
+    let is_starting = |status: &TargetStatus| {
+        status.sync.is(SyncReason::NotReadYet) && now < status.health_since.plus(START_TIME)
+    };
     stuck.sort_by_key(|status| is_starting(status));
     if stuck.is_empty() {
         let targets = view.assignments.len();
