@@ -180,6 +180,9 @@ fn draw(args: &GetArgs, text: &str) -> Result<(), Failure> {
 /// What stands for an empty list, with why nothing is there when that is known.
 async fn nothing(client: &mut Client, args: &GetArgs) -> String {
     let mut text = format!("No {} found.\n", args.kind.kind.plural());
+    if args.kind.kind == Kind::Baselines {
+        text.push_str("A cluster shares the baselines of a workload once it has 200 samples. `regraft get services` shows how many it has.\n");
+    }
     if args.kind.kind == Kind::Applications {
         let status = status_document(client, args.freshness).await;
         let status = status.and_then(|document| read::<StatusDocument>(&document));

@@ -35,8 +35,13 @@ pub(super) fn baselines(
         let known: Vec<_> = rows.iter().map(|row| row.name.clone()).collect();
         rows.retain(|row| row.name == name || row.application.as_str() == name);
         if rows.is_empty() {
+            let action = "a cluster shares the baselines of a workload once it has 200 samples; `regraft get services` shows how many it has";
+            let mut targets = view.assignments.keys();
+            if targets.any(|target| target.application.as_str() == name) {
+                let message = format!("no cluster has shared baselines of {name} yet");
+                return Err(Refusal::not_found(message, action));
+            }
             let known = known.iter().map(String::as_str);
-            let action = "a workload shares its baselines once it has 200 samples; `regraft get services` shows how many it has";
             return Err(Refusal::unknown("baseline", name, known, action));
         }
     }
