@@ -34,6 +34,22 @@ impl fmt::Display for ObjectKey {
     }
 }
 
+impl ObjectKey {
+    /// Reads a key as it is displayed; statuses store keys in that form.
+    #[must_use]
+    pub fn from_text(text: &str) -> Option<Self> {
+        let (kind, place) = text.split_once(' ')?;
+        let (kind, group) = kind.split_once('.').unwrap_or((kind, ""));
+        let (namespace, name) = place.split_once('/').unwrap_or(("", place));
+        Some(Self {
+            group: group.to_owned(),
+            kind: kind.to_owned(),
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+        })
+    }
+}
+
 /// A Kubernetes object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]

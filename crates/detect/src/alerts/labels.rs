@@ -27,6 +27,10 @@ const GENERATED: &str = "bcdfghjklmnpqrstvwxz2456789";
 const SUFFIX_CHARS: usize = 5;
 /// The hash of a template is a number of 32 bits, with one character for each decimal digit.
 const HASH_CHARS_MAX: usize = 10;
+/// One hash in 400,000 is shorter. A shorter word is part of another workload's name, as in `web-db-x2x4z`.
+const HASH_CHARS_MIN: usize = 5;
+/// The Job of a CronJob ends with the minutes since 1970.
+const SCHEDULE_DIGITS: usize = 8;
 /// Kubernetes cuts the start of a generated name to this.
 const BASE_CHARS_MAX: usize = 58;
 
@@ -124,10 +128,15 @@ pub fn is_pod_of(pod: &str, workload: &ObjectKey) -> bool {
         return is_cut && start.starts_with(base);
     };
     let middle = rest.strip_suffix('-').or(is_cut.then_some(rest));
+    let is_whole = |word: &str, length: usize| is_cut || word.len() >= length;
     match names {
         PodNames::Plain => rest.is_empty(),
         PodNames::MaybeIndexed => rest.is_empty() || middle.is_some_and(is_number),
-        PodNames::Scheduled => middle.is_some_and(is_number),
-        _ => middle.is_some_and(|hash| hash.len() <= HASH_CHARS_MAX && is_generated(hash)),
+        PodNames::Scheduled => {
+            middle.is_some_and(|time| is_number(time) && is_whole(time, SCHEDULE_DIGITS))
+        }
+        _ => middle.is_some_and(|hash| {
+            is_generated(hash) && hash.len() <= HASH_CHARS_MAX && is_whole(hash, HASH_CHARS_MIN)
+        }),
     }
 }

@@ -69,6 +69,8 @@ fn a_pod_belongs_to_the_workload_whose_controller_gives_such_names() {
         ("Deployment", "web-5d8c7b9f64-x2x4z", true),
         ("Deployment", "web-api-5d8c7b9f64-x2x4z", false),
         ("Deployment", "web-agent-x2x4z", false),
+        ("Deployment", "web-db-x2x4z", false),
+        ("CronJob", "web-2-x2x4z", false),
         ("Deployment", "web-x2x4z", false),
         ("Deployment", "web-0", false),
         ("Deployment", "wébééé", false),
