@@ -9,7 +9,7 @@ use crate::message::cut;
 use crate::revert::touched_objects;
 use regraft_model::field::Step;
 use regraft_model::text::{counted, one_line, redact};
-use regraft_model::{Application, FieldPath, Object, Plan};
+use regraft_model::{Application, ApplicationName, FieldPath, Object, Plan};
 use regraft_render::{Rendered, manifests};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -26,6 +26,43 @@ const MAX_LINE_CHARS: usize = 160;
 pub fn rendered_difference(plan: &Plan) -> impl Iterator<Item = &str> {
     let (_, rest) = plan.message.split_once(HEADING).unwrap_or_default();
     rest.lines().map_while(|line| line.strip_prefix(INDENT))
+}
+
+/// Removes the rendered values of the applications that a reader may not see from a plan's message. Their names stay, because
+/// the reader must know who else has to approve.
+pub fn hide_rendered_values(plan: &mut Plan, may_see: impl Fn(&ApplicationName) -> bool) {
+    let Some((before, rest)) = plan.message.split_once(HEADING) else {
+        return;
+    };
+    let mut message = format!("{before}{HEADING}");
+    let mut lines = rest.split_inclusive('\n').peekable();
+    let mut is_shown = may_see(&plan.application);
+    if !is_shown {
+        let _ = writeln!(message, "{INDENT}Application {} changes", plan.application);
+    }
+    while let Some(line) = lines.next_if(|line| line.starts_with(INDENT)) {
+        let text = line[INDENT.len()..].trim_end();
+        let mut others = plan.also_changes.iter();
+        let section = others.find(|name| text == changes_too(name) || text == may_change_too(name));
+        if let Some(name) = section {
+            is_shown = may_see(name);
+        }
+        if is_shown {
+            message.push_str(line);
+        } else if section.is_some() {
+            let _ = writeln!(message, "{INDENT}{}", text.trim_end_matches(':'));
+        }
+    }
+    message.extend(lines);
+    plan.message = message;
+}
+
+fn changes_too(name: &ApplicationName) -> String {
+    format!("Application {name} changes too:")
+}
+
+fn may_change_too(name: &ApplicationName) -> String {
+    format!("Application {name} may change too")
 }
 
 /// Adds the paragraph to a commit message.
@@ -48,10 +85,10 @@ pub(crate) fn write(text: &mut String, case: &Case<'_>, plan: &Plan) {
         let reader = readers.iter().find(|reader| reader.name == *name);
         match reader.filter(|reader| !reader.difference.is_empty()) {
             Some(reader) => {
-                lines.push(format!("Application {name} changes too:"));
+                lines.push(changes_too(name));
                 lines.extend(reader.difference.iter().cloned());
             }
-            None => lines.push(format!("Application {name} may change too")),
+            None => lines.push(may_change_too(name)),
         }
     }
     text.push_str(HEADING);

@@ -8,6 +8,7 @@ use regraft_model::{Application, ApplicationName, ClusterName, Incident};
 use regraft_state::view::View;
 use regraft_web::documents::Permissions;
 use regraft_web::{Person, Role, Team};
+use std::collections::BTreeSet;
 
 /// The start of the name of whoever may open the member's socket. They can read its kubeconfig, too.
 pub(super) const LOCAL_USER: &str = "unix/";
@@ -58,11 +59,26 @@ impl Rights {
     }
 
     pub(super) fn restrict(&self, view: &mut View) {
-        if !self.sees_all() {
-            view.restrict(|application, cluster| {
-                self.teams_in(application, cluster).next().is_some()
-            });
+        if self.sees_all() {
+            return;
         }
+        view.restrict(|application, cluster| self.teams_in(application, cluster).next().is_some());
+        let visible = Self::visible_applications(view);
+        for incident in view.incidents.values_mut() {
+            let earlier = incident
+                .attempts
+                .iter_mut()
+                .map(|attempt| &mut attempt.plan);
+            for plan in incident.plan.iter_mut().chain(earlier) {
+                regraft_remedy::hide_rendered_values(plan, |name| visible.contains(name));
+            }
+        }
+    }
+
+    /// The applications of a view that [`Self::restrict`] has cut down.
+    pub(super) fn visible_applications(view: &View) -> BTreeSet<ApplicationName> {
+        let applications = view.fleets().flat_map(|fleet| fleet.applications.keys());
+        applications.chain(view.retiring.keys()).cloned().collect()
     }
 
     /// `view` must be the whole state: a restricted one lacks the clusters that the person does not see.

@@ -105,6 +105,27 @@ fn the_preview_of_a_pull_request_is_no_reader() {
 }
 
 #[test]
+fn a_team_reads_only_the_rendered_values_of_its_own_applications() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&["kiosk"]);
+    let whole = repository.plan(&mut scenario);
+    let values_for = |visible: &[&str]| {
+        let mut plan = whole.clone();
+        crate::hide_rendered_values(&mut plan, |name| visible.contains(&name.as_str()));
+        assert!(plan.message.contains("Application outlet changes too"));
+        assert_eq!(plan.message.lines().last(), whole.message.lines().last());
+        let lines = crate::rendered_difference(&plan);
+        lines.filter(|line| line.starts_with("  ")).count()
+    };
+    let own = whole.application.as_str();
+    let each = values_for(&[own]);
+    assert!(each > 0);
+    assert_eq!(values_for(&["kiosk"]), each);
+    assert_eq!(values_for(&[own, "kiosk", "outlet"]), 3 * each);
+    assert_eq!(values_for(&[]), 0);
+}
+
+#[test]
 fn an_approval_counts_only_with_rights_on_every_reader() {
     let mut repository = bad_base();
     let mut scenario = repository.failing(&["kiosk"]);

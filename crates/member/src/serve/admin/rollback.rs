@@ -31,6 +31,9 @@ const MAX_COMMITS: usize = 20;
 struct Prepared {
     preview: RollbackDocument,
     request: RollbackRequest,
+    /// The source of `preview.rendered`. An older member sends none.
+    #[serde(default)]
+    plan: Option<Plan>,
 }
 
 /// The answer to a preview that the callee itself has to make.
@@ -87,6 +90,7 @@ pub(super) async fn confirm(
     let Prepared {
         mut preview,
         request,
+        ..
     } = prepare(member, rights, &view, &asked).await?;
     if asked.diff_hash.len() < HASH_CHARS_MIN || !preview.diff_hash.starts_with(&asked.diff_hash) {
         let message = "the rollback's diff differs from the one that you reviewed".to_owned();
@@ -121,7 +125,16 @@ async fn prepare(
         return Err(refusal);
     }
     let mut prepared = ask_holders(member, view, application, request).await;
-    if let Some(Prepared { preview, .. }) = prepared.as_mut().ok().filter(|_| !rights.sees_all()) {
+    if let Ok(Prepared { preview, plan, .. }) = &mut prepared
+        && !rights.sees_all()
+    {
+        let mut own_view = view.clone();
+        rights.restrict(&mut own_view);
+        let visible = Rights::visible_applications(&own_view);
+        preview.rendered = plan.as_mut().map_or_else(Vec::new, |plan| {
+            regraft_remedy::hide_rendered_values(plan, |name| visible.contains(name));
+            rendered(plan)
+        });
         // The revision to go back to may be another team's commit.
         let own = match Commits::of(member, &application.name).await {
             Some(commits) => commits.own(&preview.to.revision).await,
@@ -283,16 +296,23 @@ async fn prepare_here(
             .diff_text(plan.parent.clone(), plan.commit_edits())
             .await
             .map_err(cannot)?,
-        rendered: regraft_remedy::rendered_difference(&plan)
-            .map(str::to_owned)
-            .collect(),
+        rendered: rendered(&plan),
         warnings: warnings(&plan),
-        diff_hash: plan.diff_hash,
-        also_changes: Vec::from_iter(plan.also_changes),
+        diff_hash: plan.diff_hash.clone(),
+        also_changes: plan.also_changes.iter().cloned().collect(),
         awaits: Vec::new(),
         incident: None,
     };
-    Ok(Prepared { preview, request })
+    Ok(Prepared {
+        preview,
+        request,
+        plan: Some(*plan),
+    })
+}
+
+fn rendered(plan: &Plan) -> Vec<String> {
+    let lines = regraft_remedy::rendered_difference(plan);
+    lines.map(str::to_owned).collect()
 }
 
 fn warnings(plan: &Plan) -> Vec<String> {
