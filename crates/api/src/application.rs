@@ -3,6 +3,7 @@
 use crate::incident::ListedIncident;
 use crate::object::ObjectsDocument;
 use crate::operation::OperationDocument;
+use crate::state::{ExplainedState, TargetState, TargetStates};
 use crate::status::{ReportDocument, StatusDocument};
 use crate::unresolved::newest_unresolved;
 use crate::waits;
@@ -53,6 +54,15 @@ pub struct ApplicationDocument {
     pub health: Health,
     /// Since when `health` holds.
     pub since: Timestamp,
+    /// All that regraft knows of it in one word: objects, requests, incidents and sight. Absent from an earlier version's answer.
+    #[schemars(with = "TargetState")]
+    pub state: Option<TargetState>,
+    /// The reason for `state`.
+    #[serde(default)]
+    pub state_message: String,
+    /// When that reason began, if regraft can tell.
+    #[serde(default)]
+    pub state_since: Timestamp,
     /// When `revision` was applied.
     pub applied_at: Option<Timestamp>,
     /// The last revision that was healthy for the verification window.
@@ -96,6 +106,25 @@ pub struct ApplicationDocument {
 }
 
 impl ApplicationDocument {
+    /// Its state. A member of an earlier version reports only on the objects.
+    #[must_use]
+    pub fn state(&self) -> TargetState {
+        self.state
+            .unwrap_or_else(|| TargetState::of_objects(self.sync, self.health))
+    }
+
+    /// Whether `sync` and `health` alone would give a reader the wrong idea.
+    #[must_use]
+    pub fn is_corrected(&self) -> bool {
+        self.state().corrects(self.sync, self.health)
+    }
+
+    /// The word to show beside `sync`: its health, or the state that corrects it.
+    #[must_use]
+    pub fn health_word(&self) -> &'static str {
+        self.state().health_word(self.sync, self.health)
+    }
+
     /// Whether it is blocked because this installation has its objects.
     #[must_use]
     pub fn is_held_by(&self, installation: &str) -> bool {
@@ -147,6 +176,8 @@ impl DeployerDocument {
 pub struct ApplicationStory {
     /// Its name.
     pub name: ApplicationName,
+    /// The state of its worst target.
+    pub state: Option<TargetState>,
     /// One for each of its clusters.
     pub targets: Vec<ApplicationDocument>,
     /// Newest first.
@@ -177,6 +208,9 @@ impl ApplicationStory {
             .collect();
         Self {
             name,
+            state: Some(TargetState::worst(
+                targets.iter().map(ApplicationDocument::state),
+            )),
             targets,
             incidents,
             problems: problems.unwrap_or_default(),
@@ -219,6 +253,7 @@ fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<Appli
             .iter()
             .map(move |cluster| (&it.application, cluster))
     });
+    let states = TargetStates::new(view);
     let mut incidents = BTreeMap::new();
     let mut found: BTreeMap<TargetKey, ApplicationDocument> = BTreeMap::new();
     for (application, cluster) in retiring.chain(configured).filter(|(it, _)| is_wanted(it)) {
@@ -228,7 +263,8 @@ fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<Appli
         };
         let own = incidents.entry(&application.name);
         let own = own.or_insert_with(|| incidents_of(view, &application.name));
-        found.insert(key.clone(), target(view, application, &key, own));
+        let document = target(view, application, &key, own, states.of(&key));
+        found.insert(key, document);
     }
     found.into_values().collect()
 }
@@ -307,7 +343,7 @@ pub(crate) fn incidents_of<'a>(view: &'a View, name: &ApplicationName) -> Vec<&'
 }
 
 /// The status of a target that has none yet.
-fn not_reported(view: &View, key: &TargetKey) -> TargetStatus {
+pub(crate) fn not_reported(view: &View, key: &TargetKey) -> TargetStatus {
     let message = if view.assignments.contains_key(key) {
         "no member has reported its status yet"
     } else {
@@ -330,6 +366,7 @@ pub(crate) fn target(
     application: &Application,
     key: &TargetKey,
     incidents: &[&Incident],
+    state: ExplainedState,
 ) -> ApplicationDocument {
     let reported = view.statuses.get(key);
     let unresolved = reported.and_then(|status| newest_unresolved(view, incidents, status));
@@ -365,6 +402,9 @@ pub(crate) fn target(
         message,
         health: status.health,
         since: status.health_since,
+        state: Some(state.state),
+        state_message: state.message,
+        state_since: state.since,
         applied_at: status.applied.map(|applied| applied.at),
         verified_by: status.verified.as_ref().and(status.verified_by),
         verified_at: status.verified.as_ref().map(|verified| verified.at),

@@ -2,6 +2,7 @@
 
 use crate::application::{ApplicationDocument, target_names};
 use crate::incident::ListedIncident;
+use crate::state::{TargetState, TargetStates};
 use crate::status::StatusDocument;
 use regraft_model::SyncReason;
 use regraft_model::id::{ClusterName, MemberId, TargetKey};
@@ -34,6 +35,9 @@ pub struct ClusterDocument {
     pub metrics: Option<MetricsSource>,
     /// How many are in it.
     pub applications: usize,
+    /// How many of them are in each state that occurs.
+    #[serde(default)]
+    pub states: BTreeMap<TargetState, usize>,
     /// The answering member.
     pub member: MemberId,
 }
@@ -133,11 +137,14 @@ pub fn clusters(
         .collect();
     names.sort();
     names.dedup();
-    let mut counts: BTreeMap<&ClusterName, usize> = BTreeMap::new();
+    let target_states = TargetStates::new(view);
+    let mut counts: BTreeMap<&ClusterName, BTreeMap<TargetState, usize>> = BTreeMap::new();
     let mut changed: BTreeMap<&ClusterName, &String> = BTreeMap::new();
     for (application, cluster) in target_names(view) {
-        *counts.entry(cluster).or_default() += 1;
-        let status = view.statuses.get(&TargetKey::new(application, cluster));
+        let key = TargetKey::new(application, cluster);
+        let in_cluster = counts.entry(cluster).or_default();
+        *in_cluster.entry(target_states.of(&key).state).or_default() += 1;
+        let status = view.statuses.get(&key);
         if let Some(status) = status.filter(|status| status.sync.is(SyncReason::ClusterChanged)) {
             changed.entry(cluster).or_insert(&status.sync.message);
         }
@@ -147,6 +154,7 @@ pub fn clusters(
         .map(|name| {
             let standing = standings.get(name).cloned().unwrap_or_default();
             let identity = view.clusters.get(name);
+            let states = counts.get(name).cloned().unwrap_or_default();
             ClusterDocument {
                 name: name.clone(),
                 uid: identity.map(|it| it.uid.clone()),
@@ -163,7 +171,8 @@ pub fn clusters(
                 version: standing.version,
                 metrics: standing.metrics,
                 suspend: suspended.get(name).copied().unwrap_or_default(),
-                applications: counts.get(name).copied().unwrap_or_default(),
+                applications: states.values().sum(),
+                states,
                 member: answering,
             }
         })

@@ -3,6 +3,7 @@
 //! ```text
 //! replicated state (View) ──┬─> documents ──> JSON (moments as RFC 3339), tables, pages
 //! what a member knows ──────┘       ├───────> words: what an incident waits for, who suspended an application
+//!                                   ├───────> target_state: whether an application is failing, not seen or healthy
 //!                                   └───────> Story: one incident for pages, messages, pull requests and kubectl
 //! ```
 //!
@@ -23,8 +24,8 @@ mod checkup;
 mod cluster;
 mod coverage;
 mod diff;
+mod failed_versions;
 mod gate;
-mod harm;
 mod history;
 mod incident;
 mod live;
@@ -41,6 +42,7 @@ mod score;
 mod service;
 mod situation;
 mod spread;
+mod state;
 mod status;
 mod story;
 #[cfg(test)]
@@ -63,7 +65,7 @@ pub use baseline::BaselineDocument;
 pub use board::{
     AuditFilter, AuditPage, Board, Counts, Grid, GridCell, GridRow, GridVersion, IncidentFilter,
     IncidentRow, IncidentState, Overview, Page, Period, RevisionRow, Search, TargetFilter,
-    TargetRow, TargetState, Window, revisions,
+    TargetRow, Window, revisions,
 };
 pub use checkup::{Check, CheckResult};
 pub use cluster::{
@@ -71,8 +73,8 @@ pub use cluster::{
 };
 pub use coverage::{Coverage, RepairLevel};
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
+pub use failed_versions::{FailedVersion, failed_versions, targets_with_failures};
 pub use gate::{Awaited, ClusterGate, GateDocument, GateQuery, GateResult};
-pub use harm::harms;
 pub use history::{Arrival, FigureRow, HistoryDocument, ReleaseDocument, Releases};
 pub use incident::{
     CommitDocument, CommitLink, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, ListedIncident,
@@ -103,6 +105,9 @@ pub use service::{
     ServicesDocument,
 };
 pub use situation::{Call, ImpactRow, Situation, links};
+pub use state::{
+    ExplainedState, TargetState, TargetStates, application_state, is_changing_member, target_state,
+};
 pub use status::{ReportDocument, StatusDocument};
 pub use story::{
     Account, Causes, EarlierRepair, Figure, LayerCauses, Observation, Repair, Severity, Story,

@@ -4,7 +4,7 @@ use regraft_model::time::Timestamp;
 use serde_json::Value;
 
 /// Every field of a document that is a moment.
-const MOMENTS: [&str; 16] = [
+const MOMENTS: [&str; 17] = [
     "appliedAt",
     "at",
     "confirmedAt",
@@ -18,6 +18,7 @@ const MOMENTS: [&str; 16] = [
     "recordedAt",
     "since",
     "startedAt",
+    "stateSince",
     "takenAt",
     "verifiedAt",
     "wait",

@@ -54,12 +54,20 @@ pub(crate) fn newest_unresolved<'a>(
     incidents: &[&'a Incident],
     status: &TargetStatus,
 ) -> Option<&'a Incident> {
-    let found = incidents.iter().filter_map(|&incident| {
-        let state = in_target(view, incident, status)?;
-        needs_attention(view, incident, state).then_some((state, incident))
-    });
+    let found = incidents
+        .iter()
+        .filter_map(|&incident| Some((unresolved_in(view, incident, status)?, incident)));
     let newest = found.max_by_key(|(state, incident)| (*state, incident.opened_at));
     newest.map(|(_, incident)| incident)
+}
+
+/// Whether an ended incident still needs attention in one target of its application.
+pub(crate) fn unresolved_in(
+    view: &View,
+    incident: &Incident,
+    status: &TargetStatus,
+) -> Option<Unresolved> {
+    in_target(view, incident, status).filter(|state| needs_attention(view, incident, *state))
 }
 
 /// Whether the application has a later incident for the same cause.

@@ -86,6 +86,8 @@ pub struct View {
     pub discovered: Fleet,
     /// Whether [`View::restrict`] has cut it down. Documents then leave out all else that a member knows of the fleet.
     pub is_restricted: bool,
+    /// Whether its reader lacks fresh proof that this is the majority's state. Documents then call no target healthy.
+    pub is_stale: bool,
 }
 
 /// The baselines of a service.

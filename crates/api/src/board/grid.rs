@@ -1,6 +1,8 @@
 //! Applications by clusters, with the versions that run in each.
 
-use super::{Board, Page, TargetFilter, TargetRow, TargetState, Window};
+use super::targets::target_row;
+use super::{Board, Page, TargetFilter, TargetRow, Window};
+use crate::state::TargetState;
 use regraft_model::history::Release;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
 use regraft_model::source::Revision;
@@ -40,7 +42,7 @@ pub struct GridRow {
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GridCell {
-    /// Its health and sync state.
+    /// Its state.
     pub state: TargetState,
     /// The commit that was last applied.
     pub revision: Option<Revision>,
@@ -79,7 +81,7 @@ impl Board {
         let items = rows.items.iter().filter_map(|targets| {
             let (state, worst) = *targets.first()?;
             Some(GridRow {
-                worst: self.target_row(view, worst, *state)?,
+                worst: target_row(view, worst)?,
                 worst_count: targets.iter().filter(|(other, _)| other == state).count(),
                 target_count: targets.len(),
                 cells: cells(view, &worst.application, &columns.items, &states),

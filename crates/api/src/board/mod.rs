@@ -13,9 +13,10 @@ pub use audit::{AuditFilter, AuditPage};
 pub use grid::{Grid, GridCell, GridRow, GridVersion};
 pub use incidents::{IncidentFilter, IncidentRow, IncidentState};
 pub use page::{Page, Period, Search, Window};
-pub use targets::{RevisionRow, TargetFilter, TargetRow, TargetState, revisions};
+pub use targets::{RevisionRow, TargetFilter, TargetRow, revisions};
 
 use crate::application::target_names;
+use crate::state::{TargetState, TargetStates};
 use crate::unresolved::unresolved;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
@@ -37,7 +38,6 @@ const ENDED_MAX: usize = 10;
 pub struct Board {
     /// Worst first, then those that harm users, then by name.
     targets: Vec<(TargetState, TargetKey)>,
-    harms: BTreeMap<TargetKey, String>,
     /// Open ones first, then ended ones that need attention, then the rest. Each group has its newest first.
     incidents: Vec<IncidentId>,
     needs_person: BTreeSet<IncidentId>,
@@ -94,27 +94,23 @@ impl Board {
         let mut applications: BTreeSet<&ApplicationName> = BTreeSet::new();
         let mut clusters: BTreeSet<&ClusterName> = BTreeSet::new();
         let mut targets = Vec::new();
-        let harms = crate::harms(view);
+        let states = TargetStates::new(view);
         for (name, cluster) in target_names(view) {
             let key = TargetKey::new(name, cluster);
             let status = view.statuses.get(&key);
             let (health, sync) = status.map_or((Health::Unknown, SyncState::Unknown), |it| {
                 (it.health, it.sync.state)
             });
-            let state = if harms.contains_key(&key) {
-                TargetState::Failing
-            } else {
-                TargetState::of(status)
-            };
-            *counts.states.entry(state).or_default() += 1;
+            let explained = states.of(&key);
+            *counts.states.entry(explained.state).or_default() += 1;
             *counts.health.entry(health.as_str()).or_default() += 1;
             *counts.sync.entry(sync.as_str()).or_default() += 1;
             applications.insert(name);
             clusters.insert(cluster);
-            targets.push((state, key));
+            targets.push((explained.state, explained.harm.is_none(), key));
         }
         // Stable: the names are in order already.
-        targets.sort_by_cached_key(|(state, key)| (*state, !harms.contains_key(key)));
+        targets.sort_by_key(|(state, is_harmless, _)| (*state, *is_harmless));
         (counts.applications, counts.clusters) = (applications.len(), clusters.len());
         counts.targets = targets.len();
         let mut incidents: Vec<&Incident> = view.incidents.values().collect();
@@ -125,8 +121,10 @@ impl Board {
             (has_ended, has_ended && !needs_person.contains(&incident.id))
         });
         Self {
-            targets,
-            harms,
+            targets: targets
+                .into_iter()
+                .map(|(state, _, key)| (state, key))
+                .collect(),
             incidents: incidents.iter().map(|it| it.id.clone()).collect(),
             needs_person,
             counts,

@@ -3,37 +3,16 @@
 use super::{Board, Page, Search, Window};
 use crate::application::{ApplicationDocument, incidents_of, target};
 use crate::incident::CommitDocument;
-use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::health::Health;
+use crate::state::{TargetState, target_state};
+use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
 use regraft_model::impact::VerifiedBy;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
-use regraft_model::words;
 use regraft_state::view::View;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-
-words! {
-    /// Health and sync state of a target in one word, worst first.
-    pub enum TargetState {
-        /// Its users suffer, an object is degraded, or a workload has a confirmed failure.
-        Failing => "failing",
-        /// It cannot go on without a person or a commit.
-        Blocked => "blocked",
-        /// Its cluster does not answer.
-        Unreachable => "unreachable",
-        /// Its state is unknown.
-        Unknown => "unknown",
-        /// It is on its way to what Git says.
-        Progressing => "progressing",
-        /// It is paused.
-        Suspended => "suspended",
-        /// It is synced and healthy.
-        Healthy => "healthy",
-    }
-}
 
 /// One target in a list.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -41,7 +20,8 @@ pub struct TargetRow {
     /// The target.
     #[serde(flatten)]
     pub target: ApplicationDocument,
-    /// How it stands.
+    /// How it stands. The JSON has it among the fields of `target`.
+    #[serde(skip)]
     pub state: TargetState,
     /// How it fails its users, in a sentence. Its `health` may still be `Healthy`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -77,48 +57,11 @@ pub struct RevisionRow {
     pub at: Timestamp,
 }
 
-impl TargetState {
-    pub(super) fn of(status: Option<&TargetStatus>) -> Self {
-        let Some(status) = status else {
-            return Self::Unknown;
-        };
-        match (status.health, status.sync.state) {
-            // What was seen of a lost cluster is old.
-            (_, SyncState::Unreachable) => Self::Unreachable,
-            (Health::Degraded, _) => Self::Failing,
-            _ if !status.findings.is_empty() => Self::Failing,
-            (_, SyncState::Blocked) => Self::Blocked,
-            (_, SyncState::Suspended) | (Health::Suspended, SyncState::Synced) => Self::Suspended,
-            (_, SyncState::Unknown) | (Health::Unknown, SyncState::Synced) => Self::Unknown,
-            (Health::Healthy, SyncState::Synced) => Self::Healthy,
-            _ => Self::Progressing,
-        }
-    }
-}
-
 impl Board {
-    pub(super) fn target_row(
-        &self,
-        view: &View,
-        key: &TargetKey,
-        state: TargetState,
-    ) -> Option<TargetRow> {
-        let retiring = || Some(&view.retiring.get(&key.application)?.application);
-        let application = view.application(&key.application).or_else(retiring)?;
-        let incidents = incidents_of(view, &key.application);
-        Some(TargetRow {
-            target: target(view, application, key, &incidents),
-            state,
-            harm: self.harms.get(key).cloned(),
-        })
-    }
-
     /// A page of targets, worst first.
     #[must_use]
     pub fn targets(&self, view: &View, filter: &TargetFilter, window: Window) -> Page<TargetRow> {
-        window.page(self.matching(filter), |(state, key)| {
-            self.target_row(view, key, *state)
-        })
+        window.page(self.matching(filter), |(_, key)| target_row(view, key))
     }
 
     /// The targets that match a filter, worst first.
@@ -141,6 +84,18 @@ impl Board {
         let own = keys.filter(|key| key.application == *application);
         own.map(|key| key.cluster.clone()).collect()
     }
+}
+
+pub(super) fn target_row(view: &View, key: &TargetKey) -> Option<TargetRow> {
+    let retiring = || Some(&view.retiring.get(&key.application)?.application);
+    let application = view.application(&key.application).or_else(retiring)?;
+    let incidents = incidents_of(view, &key.application);
+    let state = target_state(view, key);
+    Some(TargetRow {
+        state: state.state,
+        harm: state.harm.clone(),
+        target: target(view, application, key, &incidents, state),
+    })
 }
 
 /// The revisions that an application runs and has verified in these clusters, newest first.

@@ -2,9 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
+mod failed_versions;
 mod grid;
-mod harm;
 mod path;
+mod state;
 
 use regraft_api::{
     AuditFilter, Board, ConnectionState, IncidentFilter, IncidentRow, IncidentState, Search,

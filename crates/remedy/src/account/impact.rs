@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 /// The kubelet's word for a container that the kernel killed at its memory limit.
-const OOM_KILLED: &str = "OOMKilled";
+pub const OOM_KILLED: &str = "OOMKilled";
 /// Most kinds of failure that one incident describes.
 const MAX_FAILURES: usize = 3;
 
@@ -246,7 +246,9 @@ impl Failure<'_> {
     }
 }
 
-fn is_oom_killed(finding: &Finding) -> bool {
+/// Whether a finding is a crash loop of containers that the kernel kills at their memory limit.
+#[must_use]
+pub fn is_oom_killed(finding: &Finding) -> bool {
     let mut clues = finding.clues.iter();
     let mut evidence = finding.symptom.evidence.iter();
     finding.symptom.class == FailureClass::CrashLoopBackOff

@@ -10,7 +10,7 @@ mod impact;
 pub use cause::{Reasons, cause_in_words, likely_cause, reasons};
 pub(crate) use figures::is_figure;
 pub use figures::{Figure, figures};
-pub use impact::{Tense, class_name, impact, symptom, symptom_clusters};
+pub use impact::{OOM_KILLED, Tense, class_name, impact, is_oom_killed, symptom, symptom_clusters};
 
 use regraft_model::Timestamp;
 use regraft_model::text::truncate;

@@ -52,6 +52,7 @@ impl View {
             staged,
             discovered,
             is_restricted,
+            is_stale: _,
         } = self;
         *is_restricted = true;
         staged.clear();

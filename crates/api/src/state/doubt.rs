@@ -1,0 +1,120 @@
+//! Why regraft cannot say that a target is well, although it sees no failure there.
+
+use super::harm::{findings_about, own_harmful, owner};
+use super::{Reason, TargetState};
+use crate::unresolved::{Unresolved, unresolved_in};
+use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::sight::BlindSpot;
+use regraft_model::text::quoted;
+use regraft_model::{Finding, Health, Incident, TargetKey, Timestamp, WorkloadKind};
+use regraft_remedy::account::listed;
+use regraft_remedy::{Recovery, recovery};
+use regraft_state::view::View;
+
+/// Whether the status of a target is that of a member which no longer has it. The leader takes the targets of a silent member
+/// away within seconds, so this also tells a status that nobody renews.
+#[must_use]
+pub fn is_changing_member(view: &View, key: &TargetKey) -> bool {
+    match (view.statuses.get(key), view.assignments.get(key)) {
+        (Some(status), Some(assignment)) => status.fence != assignment.fence,
+        _ => false,
+    }
+}
+
+/// Everything that regraft should see of a target, and does not.
+pub(super) fn lacks_of_sight(view: &View, status: &TargetStatus) -> Vec<Reason> {
+    let undated = Timestamp::default();
+    let mut reasons = Vec::new();
+    if view.is_stale {
+        let text = "this member cannot reach a majority of the members, so its data may be stale";
+        reasons.push(Reason::new(text, undated));
+    }
+    if is_changing_member(view, &status.key) {
+        let text = format!(
+            "the last report is from member {}, and the member that has taken over has not reported yet",
+            status.member
+        );
+        reasons.push(Reason::new(text, undated));
+    }
+    reasons.extend(status.blind_spots.iter().map(of_blind_spot));
+    if has_lost_workloads(status) {
+        let text = "regraft finds none of the workloads that the application had when it was last verified";
+        reasons.push(Reason::new(text, undated));
+    }
+    reasons
+}
+
+/// Why a target with healthy objects is not known to have recovered from an incident, and the state that follows.
+pub(super) fn unconfirmed_recovery(
+    view: &View,
+    incidents: &[&Incident],
+    status: &TargetStatus,
+) -> Option<(TargetState, Reason)> {
+    if status.health != Health::Healthy {
+        return None;
+    }
+    let open = incidents.iter().filter(|incident| incident.is_open());
+    let open = open.filter_map(|incident| {
+        let findings = findings_about(incident, &status.key);
+        let states = findings.filter_map(|finding| of_finding(view, incident, finding, status));
+        Some((states.min()?, *incident))
+    });
+    let ended = own_harmful(incidents, &status.key.application)
+        .filter(|incident| unresolved_in(view, incident, status) == Some(Unresolved::Unknown))
+        .map(|incident| (TargetState::Unknown, incident));
+    let (state, incident) = open.chain(ended).min_by_key(|(state, _)| *state)?;
+    // "Progressing" must not hide that a target is blocked or suspended.
+    if state == TargetState::Progressing && status.sync.state != SyncState::Synced {
+        return None;
+    }
+    let text = format!(
+        "regraft has not confirmed the recovery from incident {}",
+        incident.id
+    );
+    let since = incident.ended_at.unwrap_or(incident.phase_since);
+    Some((state, Reason::new(text, since)))
+}
+
+/// Progressing while the failure fades, and Unknown if nothing measures it any more. None once it is over.
+fn of_finding(
+    view: &View,
+    incident: &Incident,
+    finding: &Finding,
+    status: &TargetStatus,
+) -> Option<TargetState> {
+    let (cluster, workload) = (&status.key.cluster, finding.failing());
+    let origin = view
+        .statuses
+        .get(&TargetKey::new(owner(incident, finding), cluster));
+    // A crashing pod is ready now and then.
+    let has_trouble =
+        origin.is_some_and(|origin| origin.troubles.contains_key(&workload.to_string()));
+    let service = origin.and_then(|origin| origin.traffic.service(workload));
+    if has_trouble || service.is_some_and(|service| service.impact.is_some()) {
+        return Some(TargetState::Progressing);
+    }
+    let blame = finding.outage.as_deref()?;
+    (recovery(&view.statuses, cluster, blame) != Recovery::Over).then_some(TargetState::Unknown)
+}
+
+/// Its message names the source.
+fn of_blind_spot(spot: &BlindSpot) -> Reason {
+    let text = if spot.workloads.is_empty() {
+        format!("not seen: {}", spot.message)
+    } else {
+        let names = spot.workloads.iter().map(|workload| workload.name.clone());
+        format!("{} not seen: {}", listed(names), spot.message)
+    };
+    Reason::new(quoted(&text), spot.since)
+}
+
+/// No object is unhealthy where there is none, but the pods may still run and fail: a deployer may have lost its list of them.
+/// Once a revision without workloads is verified, that is the application's normal shape.
+fn has_lost_workloads(status: &TargetStatus) -> bool {
+    // The keys are object keys as text, `Deployment.apps shop/web`. They include Services and hooks.
+    let is_workload = |key: &String| {
+        let kind = key.split(['.', ' ']).next().unwrap_or_default();
+        WorkloadKind::find(kind).is_some_and(WorkloadKind::is_long_running)
+    };
+    status.workloads == 0 && status.verified_inputs.keys().any(is_workload)
+}
