@@ -12,6 +12,10 @@ use regraft_model::Revision;
 use regraft_model::version::BadVersion;
 use regraft_wire::admin::v1 as wire;
 
+/// An empty list must not read as if no version had failed.
+const NO_MARKS: &str = "No version is marked as bad. regraft marks a version once its revert has helped; \
+                        `regraft history NAME` lists every release that failed.\n";
+
 #[derive(Args)]
 pub(crate) struct HistoryArgs {
     /// The application
@@ -129,7 +133,7 @@ pub(super) async fn bad_versions(
         args.output,
         |marks| {
             Ok(match read::<Vec<BadVersion>>(marks)?.as_slice() {
-                [] => "No version is marked as bad.\n".to_owned(),
+                [] => NO_MARKS.to_owned(),
                 marks => marks_table(marks),
             })
         },

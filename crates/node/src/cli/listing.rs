@@ -4,8 +4,8 @@ use super::page::Page;
 use super::table::{Shown, Width, one_line, or_dash, table, table_where};
 use regraft_api::{
     ApplicationDocument, ClusterDocument, Contact, ListedIncident, MemberDocument, MetricsSource,
-    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, class_name, waiting,
-    waiting_briefly,
+    ObjectDocument, RepositoryDocument, TargetState, Unresolved, after_colon, age, class_name,
+    waiting, waiting_briefly,
 };
 use regraft_model::Cause;
 use regraft_model::finding::SyncState;
@@ -68,7 +68,8 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
             give_way: &["REVISION", "DEPLOYER", "MODE", "AGE"],
         },
         rows.into_iter().map(|row| {
-            let (message, verified) = (message(&row), verified(&row));
+            let (health, since, message) = health_cells(&row, width);
+            let verified = verified(&row);
             let incident = row.incident.or(row.unresolved_incident);
             [
                 row.name.to_string(),
@@ -78,8 +79,8 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
                     .to_owned(),
                 row.mode.to_string(),
                 row.sync.to_string(),
-                row.health.to_string(),
-                age(row.since, now),
+                health.to_owned(),
+                age(since, now),
                 short(row.head.as_ref()),
                 short(row.revision.as_ref()),
                 verified,
@@ -91,6 +92,33 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
             ]
         }),
     )
+}
+
+/// The cells HEALTH, AGE and MESSAGE of a target. Scripts keep the words of `health` wherever those tell the truth.
+fn health_cells(target: &ApplicationDocument, width: Width) -> (&'static str, Timestamp, String) {
+    let is_terminal = matches!(width, Width::Columns(_));
+    match target.state {
+        Some(state) if target.is_corrected() || (is_terminal && state == TargetState::Failing) => (
+            state.title(),
+            target.state_since,
+            target.state_message.clone(),
+        ),
+        Some(_) if is_terminal => (
+            target.health.as_str(),
+            target.since,
+            target.state_message.clone(),
+        ),
+        _ => (target.health.as_str(), target.since, message(target)),
+    }
+}
+
+/// `2 failing, 1 unknown`: the states that need a look, worst first. Empty if there is none.
+pub(super) fn troubled(counts: &BTreeMap<TargetState, usize>) -> String {
+    let troubled = counts.range(..=TargetState::Unknown);
+    let parts: Vec<String> = troubled
+        .map(|(state, count)| format!("{count} {state}"))
+        .collect();
+    parts.join(", ")
 }
 
 /// The message of a target. That of a synced one comes from its objects and pods.
@@ -162,6 +190,7 @@ pub(super) fn clusters(rows: Vec<ClusterDocument>, look: Look) -> String {
             ..Shown::default()
         },
         rows.into_iter().map(|row| {
+            let message = cluster_message(&row);
             [
                 row.name.to_string(),
                 match row.suspend {
@@ -172,10 +201,19 @@ pub(super) fn clusters(rows: Vec<ClusterDocument>, look: Look) -> String {
                 row.applications.to_string(),
                 row.uid.unwrap_or_else(dash),
                 row.metrics.map_or_else(dash, |it| measured(&it, look.now)),
-                row.message,
+                message,
             ]
         }),
     )
+}
+
+/// A cluster that is `Ready` may be full of failing applications.
+fn cluster_message(cluster: &ClusterDocument) -> String {
+    match (cluster.message.as_str(), troubled(&cluster.states).as_str()) {
+        (message, "") => message.to_owned(),
+        ("", troubled) => format!("applications: {troubled}"),
+        (message, troubled) => format!("{message}; applications: {troubled}"),
+    }
 }
 
 /// Who gives metrics, and when it did last or why it does not.

@@ -5,9 +5,8 @@ use super::page::Page;
 use super::table::or_dash;
 use regraft_api::{
     ApplicationDocument, ApplicationStory, ClusterStory, ListedIncident, ObjectDocument,
-    ObjectsDocument, ReportDocument, StatusDocument, Unresolved, after_colon, age,
+    ObjectsDocument, ReportDocument, StatusDocument, TargetState, Unresolved, after_colon, age,
 };
-use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::problem::{Problem, Severity};
 use regraft_model::text::{SubjectError, counted, quoted, without_repeats};
@@ -142,20 +141,26 @@ fn repositories(out: &mut Page, status: &StatusDocument, look: Look) {
 }
 
 fn applications(out: &mut Page, all: &[ApplicationDocument], below: Look) {
-    let is_well =
-        |row: &&ApplicationDocument| row.sync == SyncState::Synced && row.health == Health::Healthy;
+    let mut counts: BTreeMap<TargetState, usize> = BTreeMap::new();
+    for row in all {
+        *counts.entry(row.state()).or_default() += 1;
+    }
+    let troubled = match listing::troubled(&counts).as_str() {
+        "" => String::new(),
+        troubled => format!("; {troubled}"),
+    };
     out.heading(&format!(
-        "Applications: {} of {} are synced and healthy",
-        all.iter().filter(is_well).count(),
+        "Applications: {} of {} are synced and healthy{troubled}",
+        counts.get(&TargetState::Healthy).unwrap_or(&0),
         all.len()
     ));
-    // A service that answers with errors is healthy to Kubernetes.
+    // An unresolved warning, such as a leak, leaves an application healthy.
     let rest = all
         .iter()
-        .filter(|row| !is_well(row) || row.unresolved_incident.is_some());
+        .filter(|row| row.state() != TargetState::Healthy || row.unresolved_incident.is_some());
     let mut rest: Vec<_> = rest.collect();
     // Those of a lost cluster are all alike, so they are the first to go.
-    rest.sort_by_key(|row| row.sync == SyncState::Unreachable);
+    rest.sort_by_key(|row| (row.state() == TargetState::Unreachable, row.state()));
     let hidden = rest.split_off(rest.len().min(APPLICATIONS_SHOWN)).len();
     if !rest.is_empty() {
         let shown = rest.into_iter().cloned().collect();
@@ -243,6 +248,9 @@ fn problem_line(problem: &Problem) -> SubjectError {
 pub(super) fn application(story: &ApplicationStory, look: Look) -> String {
     let mut out = Page::new(look.width);
     out.line(&format!("Application {}", story.name));
+    if let Some(state) = story.state {
+        out.field("State", state.title());
+    }
     if let Some(first) = story.targets.first() {
         out.field("Repository", or_dash(first.repository.as_str()));
         out.field("Path", or_dash(&first.path));
@@ -341,12 +349,22 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
         true => String::new(),
         false => format!(" ({})", target.reason),
     };
+    out.field("State", target.state().title());
+    let message = match target.state {
+        Some(_) => target.state_message.clone(),
+        None => listing::message(target),
+    };
+    if !message.is_empty() {
+        out.field("Message", message);
+    }
     out.field("Sync", format!("{sync}{reason}"));
     let since = age(target.since, look.now);
-    out.field("Health", format!("{} for {since}", target.health));
-    if !target.message.is_empty() {
-        out.field("Message", listing::message(target));
-    }
+    let scope = if target.is_corrected() {
+        " (objects only)"
+    } else {
+        ""
+    };
+    out.field("Health", format!("{} for {since}{scope}", target.health));
     let when = |verb: &str, at: Option<Timestamp>| match at {
         Some(at) => format!(", {verb}{} ago", age(at, look.now)),
         None => String::new(),

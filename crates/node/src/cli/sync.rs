@@ -5,14 +5,14 @@ use super::deployer::{self, OwnCommand};
 use super::names::Resolve;
 use super::{Exit, Failure, complain, print, read};
 use clap::Args;
-use regraft_api::ApplicationDocument;
+use regraft_api::{ApplicationDocument, TargetState, after_colon};
 use regraft_member::client::Client;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, Fence};
 use regraft_model::order::Hold;
 use regraft_model::source::Revision;
-use regraft_model::text::{SubjectError, counted, without_repeats};
+use regraft_model::text::{SubjectError, counted, printable_line, without_repeats};
 use regraft_model::time::Seconds;
 use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
@@ -247,24 +247,45 @@ fn unfinished(targets: &[ApplicationDocument], fence: Fence) -> Vec<&Application
 }
 
 fn how(target: &ApplicationDocument) -> String {
-    let standing = format!("{}: {} {}", target.cluster, target.sync, target.health);
-    match target.message.as_str() {
+    let standing = format!(
+        "{}: {} {}",
+        target.cluster,
+        target.sync,
+        target.health_word()
+    );
+    let message = if target.is_corrected() {
+        &target.state_message
+    } else {
+        &target.message
+    };
+    match message.as_str() {
         "" => standing,
         message => format!("{standing}, {message}"),
     }
 }
 
-/// Where each cluster ended.
+/// Where each cluster ended. The exit code says only that the objects are healthy, so the words must say the rest.
 fn ended(targets: &[ApplicationDocument]) -> String {
     let mut text = String::new();
     for target in targets {
         let how = match target.sync {
             SyncState::Suspended => "suspended",
-            _ => "synced and healthy",
+            _ => "synced",
         };
         let revision = target.revision.as_ref().map_or("-", Revision::short);
+        let ending = match target.state() {
+            TargetState::Healthy if target.workloads == 0 => {
+                format!("{how} and healthy at {revision}; it has no workloads")
+            }
+            TargetState::Healthy => format!("{how} and healthy at {revision}"),
+            TargetState::Suspended => format!("{how} at {revision}"),
+            state => format!(
+                "{how} at {revision}, but its state is {state}{}",
+                after_colon(&printable_line(&target.state_message))
+            ),
+        };
         text.push_str(&format!(
-            "{} in {} is {how} at {revision}\n",
+            "{} in {} is {ending}\n",
             target.name, target.cluster
         ));
     }
@@ -324,6 +345,29 @@ mod tests {
         check(&[done(), blocked(6)], Time::Left, still);
         let expected = Some((Exit::Refused, "Blocked", "us: Blocked Healthy"));
         check(&[lost(), blocked(7)], Time::Left, expected);
+    }
+
+    #[test]
+    fn a_sync_ends_with_its_exit_code_but_calls_nothing_healthy_that_fails_or_is_not_seen() {
+        for (state, expected) in [
+            (TargetState::Healthy, "synced and healthy at -"),
+            (
+                TargetState::Failing,
+                "synced at -, but its state is failing: why",
+            ),
+            (
+                TargetState::Unknown,
+                "synced at -, but its state is unknown: why",
+            ),
+        ] {
+            let targets = [ApplicationDocument {
+                state: Some(state),
+                state_message: "why".to_owned(),
+                ..target("eu", "Synced", "Healthy", 7)
+            }];
+            check(&targets, Time::Left, None);
+            assert_eq!(ended(&targets), format!("shop in eu is {expected}\n"));
+        }
     }
 
     #[test]

@@ -250,6 +250,68 @@ fn status_counts_an_ended_incident_that_still_fails_and_its_target_names_it() {
     assert_eq!(text.matches("storefront-41").count(), 2, "{text}");
 }
 
+/// A synced application with the state that a member of today adds.
+fn application_in(state: &str, health: &str, message: &str) -> serde_json::Value {
+    let mut target = application("Synced", health);
+    target["state"] = json!(state);
+    target["stateMessage"] = json!(message);
+    target["stateSince"] = json!(NOW.0 - 20_000);
+    target
+}
+
+#[test]
+fn no_table_calls_an_application_healthy_that_fails_its_users_or_is_not_seen() {
+    let mut document = status();
+    document["applications"] = json!([
+        application_in("unknown", "Healthy", "no metrics"),
+        application_in("failing", "Healthy", "requests fail"),
+    ]);
+    document["clusters"][0]["states"] = json!({"failing": 1, "unknown": 1, "healthy": 3});
+    let document: StatusDocument = serde_json::from_value(document).unwrap();
+    let text = overview::status(&document, LOOK);
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for expected in [
+        "6a7b applications: 1 failing, 1 unknown",
+        "Applications: 0 of 2 are synced and healthy; 1 failing, 1 unknown \
+         NAME CLUSTER MODE SYNC HEALTH AGE REVISION INCIDENT MESSAGE \
+         storefront eu-west auto Synced Failing 20s bbbbbbbb - requests fail \
+         storefront eu-west auto Synced Unknown 20s bbbbbbbb - no metrics",
+    ] {
+        assert!(words.contains(expected), "{expected} in {text}");
+    }
+    let story = regraft_api::ApplicationStory::of(document.applications.clone(), document);
+    let text = overview::application(&story, LOOK);
+    assert!(
+        text.starts_with("Application storefront\n  State:       Failing\n"),
+        "{text}"
+    );
+    assert_eq!(
+        text.matches("Healthy for 1m5s (objects only)").count(),
+        2,
+        "{text}"
+    );
+}
+
+#[test]
+fn a_terminal_calls_an_application_oom_killed_and_a_pipe_keeps_its_words() {
+    let shown = |width| {
+        let mut target = application_in("failing", "Degraded", "web: OOMKilled");
+        target["message"] = json!("web: CrashLoopBackOff");
+        let rows = vec![serde_json::from_value(target).unwrap()];
+        listing::applications(rows, listing::Look { width, ..LOOK })
+    };
+    let terminal = shown(table::Width::Columns(160));
+    assert!(
+        terminal.contains("Failing") && terminal.ends_with("web: OOMKilled\n"),
+        "{terminal}"
+    );
+    let pipe = shown(table::Width::Endless);
+    assert!(
+        pipe.contains("Degraded") && pipe.ends_with("web: CrashLoopBackOff\n"),
+        "{pipe}"
+    );
+}
+
 #[test]
 fn status_counts_most_applications_of_a_lost_cluster_and_shows_a_blocked_one() {
     let mut rows = vec![application("Unreachable", "Unknown"); 60];

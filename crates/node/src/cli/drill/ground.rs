@@ -165,6 +165,9 @@ fn unfit(target: &ApplicationDocument) -> Option<String> {
         _ if (target.sync, target.health) != (SyncState::Synced, Health::Healthy) => {
             format!("is {} and {}", target.sync, target.health)
         }
+        _ if target.is_corrected() => {
+            format!("is {}: {}", target.state(), target.state_message)
+        }
         _ if target.verified.is_none() || target.verified != target.revision => {
             "runs a revision that is not verified yet".to_owned()
         }
