@@ -51,6 +51,8 @@ pub(super) struct Written {
     commit_status: Option<bool>,
     /// Whether regraft comments on users' pull requests that fail a dry run. Default: `false`. Example: `true`.
     dry_run_comments: Option<bool>,
+    /// Whether regraft sets the commit status `regraft-dry-run` on pull requests. It fails if the dry run finds a problem. Default: `false`. Example: `true`.
+    dry_run_status: Option<bool>,
     /// Whether regraft comments on users' pull requests with their rendered diff. Default: `false`. Example: `true`.
     effect_comments: Option<bool>,
 }
@@ -78,6 +80,8 @@ pub struct Forge {
     pub dry_run_comments: bool,
     /// Whether that comment has the rendered diff.
     pub effect_comments: bool,
+    /// Whether a pull request gets the result of its dry run as a status.
+    pub dry_run_status: bool,
 }
 
 impl Forge {
@@ -180,6 +184,7 @@ pub(super) fn read(
         code_owners: written.code_owners.unwrap_or(true),
         commit_status: written.commit_status.unwrap_or(true),
         dry_run_comments: written.dry_run_comments.unwrap_or(false),
+        dry_run_status: written.dry_run_status.unwrap_or(false),
         effect_comments: written.effect_comments.unwrap_or(false),
     })
 }
@@ -346,6 +351,19 @@ mod tests {
                 .join("\n"),
         };
         told.replace(&format!("{}/", folder.path().display()), "")
+    }
+
+    #[test]
+    fn a_dry_run_sets_a_status_only_when_asked() {
+        for (forge, expected) in [
+            ("{kind: github, dryRunComments: true}", "false"),
+            ("{kind: github, dryRunStatus: true}", "true"),
+        ] {
+            let shown = check_with(GITHUB, PASSWORD, forge, |forge| {
+                forge.dry_run_status.to_string()
+            });
+            assert!(shown.starts_with(expected), "{forge}: {shown}");
+        }
     }
 
     #[test]

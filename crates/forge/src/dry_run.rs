@@ -1,5 +1,6 @@
 //! The one comment on a person's pull request: what it would break, and what it would change. It is edited in place.
 
+use crate::status::{State, Status};
 use crate::text::markdown::Page;
 use crate::{Error, Forge};
 use regraft_model::id::ClusterName;
@@ -8,6 +9,8 @@ use regraft_model::source::Revision;
 use regraft_model::text::{counted, redact};
 
 const MARKER: &str = "<!-- regraft dry run -->";
+/// The context of the commit status. It is outside `regraft/`, whose statuses belong to the head of the branch.
+const CONTEXT: &str = "regraft-dry-run";
 const FINDINGS_BYTES_MAX: usize = 25_000;
 const UNCHECKED_BYTES_MAX: usize = 5000;
 
@@ -77,6 +80,29 @@ impl Review {
             page.list(&self.unchecked, UNCHECKED_BYTES_MAX);
         }
         page.finish()
+    }
+
+    /// The commit status. It gives the place and the reason of the first problem, but not its message, which may quote a live
+    /// object.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        let (state, description) = match (self.findings.iter().min(), self.unchecked.as_slice()) {
+            (Some(Finding { problem, .. }), _) => (
+                State::Failure,
+                format!(
+                    "{}, first {} at {}",
+                    counted(self.findings.len(), "problem"),
+                    problem.reason,
+                    problem.location
+                ),
+            ),
+            (None, []) => (State::Success, "No problem found".to_owned()),
+            (None, [first, ..]) => (
+                State::Success,
+                format!("No problem found, but not everything was checked: {first}"),
+            ),
+        };
+        Status::new(CONTEXT.to_owned(), state, &description)
     }
 
     /// Writes or edits the comment. A pull request that never had a problem or an effect gets none.

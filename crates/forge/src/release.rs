@@ -4,7 +4,7 @@ use crate::status::{State, Status};
 use crate::text::BODY_BYTES_MAX;
 use crate::text::markdown::Page;
 use crate::{Error, Forge, PullState};
-use regraft_api::{Arrival, ReleaseDocument};
+use regraft_api::{Arrival, FailedVersion, ReleaseDocument};
 use regraft_model::ApplicationName;
 use regraft_model::history::ReleaseVerdict;
 use regraft_model::text::counted;
@@ -66,10 +66,36 @@ pub fn versions_status(marks: &[BadVersion], unchecked: usize) -> Status {
         ),
         None => (
             State::Success,
-            "No version in this pull request has failed in the fleet".to_owned(),
+            "regraft knows of no bad version in this pull request".to_owned(),
         ),
     };
     Status::new(VERSIONS.to_owned(), state, &description)
+}
+
+/// Corrects a [`versions_status`] by the pull request's versions whose release was bad, but which have no mark in force.
+#[must_use]
+pub fn with_failed_versions(status: Status, failed: &[FailedVersion]) -> Status {
+    let worst = failed.iter().max_by_key(|failed| failed.is_suspect);
+    let Some(worst) = worst.filter(|_| status.state != State::Failure) else {
+        return status;
+    };
+    let version = format!("{} {}", worst.version.title(), worst.version.tag);
+    let place = match &worst.origin {
+        Some(origin) => format!("{} (incident {})", origin.cluster, origin.incident),
+        None => "this fleet".to_owned(),
+    };
+    let (state, description) = if worst.is_suspect {
+        (
+            State::Failure,
+            format!("{version} failed in {place}: {}", worst.symptom),
+        )
+    } else {
+        (
+            State::Success,
+            format!("{version} was part of a bad release in {place}, but is not marked as bad"),
+        )
+    };
+    Status::new(status.context, state, &description)
 }
 
 /// Keeps one comment on the merged pull request of a bad release, with a part for each application. If the release turns out

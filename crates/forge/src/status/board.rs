@@ -78,11 +78,16 @@ impl Board {
         budget: &mut Budget,
         now: Timestamp,
     ) -> Option<Write> {
-        let due = || verdicts.iter().filter(|it| self.is_due(&it.status));
+        let due = || {
+            verdicts
+                .iter()
+                .filter(|it| self.is_due(&it.status, it.has_blind_spot))
+        };
         let first = |is_wanted: &dyn Fn(&Verdict) -> bool| {
             due().find(|it| is_wanted(it)).map(|it| &it.status)
         };
-        let urgent = Some(summary).filter(|it| self.is_due(it));
+        let has_blind_spot = verdicts.iter().any(|verdict| verdict.has_blind_spot);
+        let urgent = Some(summary).filter(|it| self.is_due(it, has_blind_spot));
         let urgent = urgent
             .or_else(|| first(&|it| it.status.state == State::Failure))
             .or_else(|| first(&|it| self.shown.contains_key(&it.status.context)))
@@ -114,10 +119,10 @@ impl Board {
         }
     }
 
-    fn is_due(&self, status: &Status) -> bool {
+    fn is_due(&self, status: &Status, has_blind_spot: bool) -> bool {
         match (self.shown.get(&status.context), status.state) {
             // A pod that restarts, or an autoscaler that adds one, says nothing about the commit.
-            (Some(State::Success), State::Pending) => false,
+            (Some(State::Success), State::Pending) => has_blind_spot,
             (Some(shown), state) => *shown != state,
             (None, State::Failure) => self.shown.len() < 2 * STATUSES_MAX,
             (None, _) => self.shown.len() < STATUSES_MAX,

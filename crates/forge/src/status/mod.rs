@@ -8,6 +8,7 @@ mod board;
 pub use board::{Board, Budget, STATUSES_MAX, Write};
 
 use crate::text::markdown::plain;
+use regraft_api::{ExplainedState, TargetState};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, ClusterName};
@@ -28,7 +29,7 @@ pub enum State {
     Replaced,
     /// Not applied or not healthy yet.
     Pending,
-    /// It cannot be applied, or a workload fails.
+    /// It cannot be applied, or the application is failing.
     Failure,
 }
 
@@ -64,6 +65,8 @@ pub struct Verdict {
     pub status: Status,
     /// Whether the head changed it.
     pub is_changed: bool,
+    /// Whether regraft has lost a source of evidence for it. That withdraws a success, as a mere rollout does not.
+    pub has_blind_spot: bool,
 }
 
 impl Status {
@@ -79,16 +82,34 @@ impl Status {
     }
 }
 
-/// Judges an application by its worst cluster. `inputs` is absent if the head lacks its folder.
+/// [`verdict_by`] for a caller that has only statuses, and no incidents.
 #[must_use]
 pub fn verdict(
     name: &ApplicationName,
-    (head, inputs): (&Revision, Option<&TreeId>),
+    head: (&Revision, Option<&TreeId>),
     targets: &[(&ClusterName, Option<&TargetStatus>)],
 ) -> Verdict {
-    let judged = targets
-        .iter()
-        .map(|(cluster, it)| (cluster, judge(*it, inputs)));
+    verdict_by(name, head, targets, ExplainedState::of_status)
+}
+
+/// Judges an application by its worst cluster. `inputs` is absent if the head lacks its folder.
+#[must_use]
+pub fn verdict_by(
+    name: &ApplicationName,
+    (head, inputs): (&Revision, Option<&TreeId>),
+    targets: &[(&ClusterName, Option<&TargetStatus>)],
+    state_of: impl Fn(&TargetStatus) -> ExplainedState,
+) -> Verdict {
+    let judged = targets.iter().map(|(cluster, status)| match status {
+        Some(status) => (cluster, judge(status, state_of(status), inputs)),
+        None => (
+            cluster,
+            (
+                State::Pending,
+                "no member has reported its status yet".to_owned(),
+            ),
+        ),
+    });
     let (state, description) = match judged.rev().max_by_key(|(_, (state, _))| state.rank()) {
         Some((cluster, (state, why))) if state != State::Success => {
             (state, format!("{cluster}: {why}"))
@@ -105,6 +126,9 @@ pub fn verdict(
     Verdict {
         status: Status::new(format!("{SUMMARY}/{name}"), state, &description),
         is_changed,
+        has_blind_spot: targets
+            .iter()
+            .any(|(_, status)| status.is_some_and(|status| !status.blind_spots.is_empty())),
     }
 }
 
@@ -132,25 +156,29 @@ pub fn summary(verdicts: &[Verdict], problem: Option<&str>) -> Status {
     Status::new(SUMMARY.to_owned(), state, &description)
 }
 
-fn judge<'a>(status: Option<&'a TargetStatus>, inputs: Option<&TreeId>) -> (State, &'a str) {
-    let Some(status) = status else {
-        return (State::Pending, "no member has reported its status yet");
-    };
+fn judge(
+    status: &TargetStatus,
+    explained: ExplainedState,
+    inputs: Option<&TreeId>,
+) -> (State, String) {
     let has_inputs = status
         .applied
         .as_ref()
         .is_some_and(|it| Some(&it.tree) == inputs);
-    let is_failing = status.health == Health::Degraded || !status.findings.is_empty();
-    let (sync, health) = (status.sync.message.as_str(), status.health_message.as_str());
+    let ExplainedState { state, message, .. } = explained;
+    let (sync, health) = (status.sync.message.clone(), status.health_message.clone());
     match status.sync.state {
         _ if status.is_held() && !has_inputs => (State::Pending, sync),
         SyncState::Blocked => (State::Failure, sync),
-        SyncState::Synced if !has_inputs => (State::Pending, "not applied yet"),
+        SyncState::Synced if !has_inputs => (State::Pending, "not applied yet".to_owned()),
         _ if !has_inputs => (State::Pending, sync),
-        _ if is_failing => (State::Failure, health),
+        _ if state == TargetState::Failing => (State::Failure, message),
+        _ if state.corrects(status.sync.state, status.health) => (State::Pending, message),
         SyncState::Unreachable | SyncState::Unknown => (State::Pending, sync),
         _ if status.unfinished.is_some() => (State::Pending, sync),
-        _ if matches!(status.health, Health::Healthy | Health::Suspended) => (State::Success, ""),
+        _ if matches!(status.health, Health::Healthy | Health::Suspended) => {
+            (State::Success, String::new())
+        }
         _ => (State::Pending, health),
     }
 }

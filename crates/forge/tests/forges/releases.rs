@@ -1,11 +1,13 @@
-//! The comment on the pull request of a bad release.
+//! What pull requests hear of a bad release.
 
 use crate::dialects::{merge_request, pull, user};
 use crate::server::{ok, reply, scripted};
-use regraft_api::Releases;
-use regraft_forge::release::tell_author;
+use regraft_api::{FailedVersion, Releases};
+use regraft_forge::release::{tell_author, versions_status, with_failed_versions};
+use regraft_forge::status::State;
 use regraft_forge::{Forge, Kind};
 use regraft_model::history::{Release, ReleaseBlame};
+use regraft_model::version::Version;
 use serde_json::json;
 
 fn tell(forge: &Forge) {
@@ -65,4 +67,32 @@ fn a_commit_without_a_merged_pull_request_gets_no_comment() {
         vec![("GET /commits/abc/pull", reply("404 Not Found", "{}"))],
         tell,
     );
+}
+
+#[test]
+fn a_version_of_a_bad_release_is_said_to_have_failed_before_it_has_a_mark() {
+    for (is_suspect, state, description) in [
+        (
+            true,
+            State::Failure,
+            "web 2 failed in this fleet: CrashLoopBackOff",
+        ),
+        (
+            false,
+            State::Success,
+            "web 2 was part of a bad release in this fleet, but is not marked as bad",
+        ),
+    ] {
+        let failed = FailedVersion {
+            version: Version::of_image("acme/web:2").unwrap(),
+            symptom: "CrashLoopBackOff".to_owned(),
+            origin: None,
+            is_suspect,
+        };
+        let status = with_failed_versions(versions_status(&[], 0), &[failed]);
+        assert_eq!(
+            (status.state, status.description.as_str()),
+            (state, description)
+        );
+    }
 }

@@ -5,6 +5,8 @@ use regraft_forge::Kind;
 use regraft_forge::status::{Board, Budget, STATUSES_MAX, State, Verdict, Write, summary, verdict};
 use regraft_model::finding::{AppliedInputs, SyncState, TargetStatus};
 use regraft_model::health::Health;
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
+use regraft_model::sight::{BlindSpot, EvidenceSource, SourceFault};
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::Timestamp;
 
@@ -119,6 +121,47 @@ fn only_the_heads_own_inputs_decide_its_status() {
     );
     assert_eq!(broken.state, State::Failure);
     assert!(broken.description.len() <= 140 && !broken.description.contains('🔥'));
+}
+
+#[test]
+fn failing_requests_fail_the_status_of_healthy_pods() {
+    let mut status = target("new", SyncState::Synced, Health::Healthy);
+    let impact = Impact::new(
+        ImpactKind::Errors,
+        ImpactStage::Confirmed,
+        Timestamp(1),
+        String::new(),
+    );
+    status.traffic.services.push(ServiceStatus {
+        impact: Some(impact),
+        ..ServiceStatus::default()
+    });
+    let shown = judged("shop", &status).status;
+    assert_eq!(shown.state, State::Failure);
+    assert!(
+        shown.description.ends_with("of its requests fail"),
+        "{shown:?}"
+    );
+}
+
+#[test]
+fn a_lost_source_withdraws_a_success() {
+    let mut status = target("new", SyncState::Synced, Health::Healthy);
+    status.blind_spots.push(BlindSpot {
+        source: EvidenceSource::Metrics,
+        fault: SourceFault::Failing,
+        since: Timestamp(1),
+        message: "connection refused".to_owned(),
+        workloads: Vec::new(),
+    });
+    let (mut board, mut budget) = (Board::default(), Budget::of(Kind::Gitea));
+    let green = ["regraft", "regraft/shop"].map(|context| (context.to_owned(), State::Success));
+    board.turn_to(commit("b"), green.into());
+    let writes = flush(&mut board, &[judged("shop", &status)], &mut budget, 0);
+    assert_eq!(
+        told(&writes),
+        ["b regraft Pending", "b regraft/shop Pending"]
+    );
 }
 
 #[test]

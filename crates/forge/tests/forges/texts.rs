@@ -135,6 +135,7 @@ fn a_dry_run_names_file_line_and_clusters() {
         ..Review::default()
     };
     let mended = review.comment();
+    assert_eq!(review.status().state, regraft_forge::status::State::Success);
     for cluster in ["eu", "us"] {
         review.add(
             problem(
@@ -158,6 +159,14 @@ fn a_dry_run_names_file_line_and_clusters() {
     review
         .unchecked
         .push("blog: a new application gets no dry run".into());
+    let status = review.status();
+    assert_eq!(
+        (status.state, status.description.as_str()),
+        (
+            regraft_forge::status::State::Failure,
+            "2 problems, first UnknownField at .regraft/fleet.yaml:3:1"
+        )
+    );
     insta::assert_snapshot!(shown(&format!("{}\n\n{mended}", review.comment())));
 }
 

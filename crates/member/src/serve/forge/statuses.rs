@@ -4,6 +4,7 @@ use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git::Loaded;
 use crate::serve::live::Follower;
 use futures::FutureExt as _;
+use regraft_api::TargetStates;
 use regraft_forge::status::{self, Board, Budget, Status, Verdict};
 use regraft_model::id::TargetKey;
 use regraft_process::clock;
@@ -122,6 +123,7 @@ fn judge(link: &Link, view: &View, loaded: Arc<Loaded>) -> Option<Judged> {
         .applications
         .iter()
         .filter(|it| !it.clusters.is_empty());
+    let states = TargetStates::new(view);
     let verdicts = applications.map(|it| {
         let status = |cluster| view.statuses.get(&TargetKey::new(&it.name, cluster));
         let targets: Vec<_> = it
@@ -129,7 +131,9 @@ fn judge(link: &Link, view: &View, loaded: Arc<Loaded>) -> Option<Judged> {
             .iter()
             .map(|cluster| (cluster, status(cluster)))
             .collect();
-        let mut verdict = status::verdict(&it.name, (&head.revision, it.inputs.as_ref()), &targets);
+        let inputs = (&head.revision, it.inputs.as_ref());
+        let mut verdict =
+            status::verdict_by(&it.name, inputs, &targets, |status| states.of(&status.key));
         verdict.status.link = link.page(&format!("applications/{}", it.name));
         verdict
     });

@@ -35,6 +35,14 @@ impl Stage {
         self.clone.git(["checkout", "--quiet", "main"]).unwrap();
     }
 
+    /// Waits for the status of the dry run on the newest commit of a pull request, and gives its description.
+    pub(crate) fn wait_dry_run_status(&self, pull: &Value, state: &str) -> String {
+        let pull = self.get(&format!("/pulls/{}", pull["number"]));
+        let head = pull["head"]["sha"].as_str().unwrap();
+        let status = self.wait_status(head, "regraft-dry-run", state);
+        status["description"].as_str().unwrap().to_owned()
+    }
+
     pub(crate) fn the_dry_run_finds_mistakes_and_writes_nothing(&self, theirs: &Value) {
         let comment = &self.wait_told(theirs, "2 problems at")[0];
         println!("{comment}");
@@ -44,6 +52,10 @@ impl Stage {
         ] {
             assert!(comment.contains(words), "{comment}");
         }
+        assert_eq!(
+            self.wait_dry_run_status(theirs, "failure"),
+            "2 problems, first Immutable at apps/blog/web.yaml:1:1"
+        );
         let far = self.clusters.iter().find(|it| it.name() == "far").unwrap();
         let blog = far
             .api()

@@ -73,6 +73,7 @@ fn proposals_are_pull_requests_and_what_people_do_there_counts() {
             .len(),
         1
     );
+    stage.wait_dry_run_status(&theirs, "success");
     stage.nothing_is_said_twice(&pulls);
 }
 
@@ -205,6 +206,8 @@ impl Stage {
             assert!(body.contains(words), "{words}: {body}");
         }
         self.wait_status(&self.clone.head().unwrap(), "regraft/merge", "failure");
+        // A branch may require this status, so a repair needs it too.
+        self.wait_dry_run_status(&pull, "success");
         self.print_times(incident);
         pull
     }

@@ -93,6 +93,7 @@ impl Stage {
                 "tokenFile": token_file,
                 "reviewers": ["nobody", "alice"],
                 "dryRunComments": true,
+                "dryRunStatus": true,
             });
             format!("{config:#}")
         };

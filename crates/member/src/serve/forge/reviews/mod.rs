@@ -1,13 +1,14 @@
 //! Reviews people's pull requests, for mistakes, for their effect, and for versions that have failed.
 //!
 //! Expected flow: list the open pull requests; for each new head, [`files`] checks what it changes, [`clusters`] asks for
-//! dry runs, and one comment shows the result.
+//! dry runs, and one comment or a commit status shows the result.
 //! Guarantees: nobody has reviewed such a head. It comes only from a branch of the repository itself, into a clone of its
 //! own. Its builds get no key. Only those of another tool's applications download, from where the configuration allows.
 //! Its dry runs have the limits of the tracked branch, and write nothing.
 //! One pull request is reviewed at a time.
 
 mod clusters;
+mod dry_run_status;
 mod effects;
 mod files;
 #[cfg(test)]
@@ -17,7 +18,10 @@ mod versions;
 use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git;
 use crate::serve::live::Follower;
+use dry_run_status::DryRunStatus;
+use effects::Difference;
 use regraft_forge::Pull;
+use regraft_forge::dry_run::Review;
 use regraft_forge::status::{Budget, State};
 use regraft_model::source::Revision;
 use regraft_process::clock;
@@ -49,11 +53,13 @@ struct Reviewed {
     /// When a review lacked something, and the pause until the next.
     interrupted: Option<(Instant, Duration)>,
     versions: Option<VersionCheck>,
+    dry_run: Option<DryRunStatus>,
     retry: Retry,
 }
 
 pub(super) async fn run(link: &Link, follower: Follower, budget: &Mutex<Budget>) {
-    if !comments(link) && !link.settings.commit_status {
+    let reviews_all = comments(link) || link.settings.dry_run_status;
+    if !reviews_all && !link.settings.commit_status {
         return;
     }
     let mut reviewed: BTreeMap<u64, Reviewed> = BTreeMap::new();
@@ -63,9 +69,7 @@ pub(super) async fn run(link: &Link, follower: Follower, budget: &Mutex<Budget>)
             .values()
             .flat_map(|known| &known.versions)
             .any(|check| check.shown == Some(State::Failure));
-        let is_needed = comments(link)
-            || has_failed_one
-            || follower.read(|view| versions::is_exposed(link, view));
+        let is_needed = reviews_all || has_failed_one || versions::is_exposed(link, &follower);
         if is_needed && listing.is_due() && !link.is_scarce() {
             let turn = locked(budget).turn_to_list(clock::now());
             clock::pause(
@@ -125,6 +129,9 @@ async fn review_some(
         {
             outcome = outcome.and(check.report(link, follower, budget, &pull.branch).await);
         }
+        if let Some(status) = &mut known.dry_run {
+            outcome = outcome.and(status.report(link, budget, &pull.branch).await);
+        }
         match outcome {
             Ok(()) => known.retry.succeeded(),
             Err(failure) => known.retry.failed(failure),
@@ -133,7 +140,8 @@ async fn review_some(
 }
 
 impl Reviewed {
-    /// A proposal of regraft's own gets no comment. It gets the status, which a branch may require.
+    /// A proposal of regraft's own gets no comment. It gets the statuses, which a branch may require. No cluster is asked
+    /// about it, because a lost one would then hold up the repair.
     async fn review(
         &mut self,
         link: &Link,
@@ -149,15 +157,24 @@ impl Reviewed {
                 is_interrupted: examined.coverage == Coverage::Interrupted,
                 shown: None,
             });
+            let settings = &link.settings;
+            let is_proposal = link
+                .repository
+                .branch_template
+                .plan_of(&pull.branch)
+                .is_some();
+            // A cluster's refusal may quote a live object, so only `dryRunComments` puts it into the comment.
+            let without_clusters = (!settings.dry_run_comments).then(|| examined.review.clone());
+            if !is_proposal && (settings.dry_run_comments || settings.dry_run_status) {
+                clusters::dry_run(link, follower, &mut examined).await;
+            }
             coverage = examined.coverage;
-            if comments(link)
-                && link
-                    .repository
-                    .branch_template
-                    .plan_of(&pull.branch)
-                    .is_none()
-            {
-                coverage = comment(link, follower, pull.number, examined).await?;
+            if settings.dry_run_status {
+                self.dry_run = Some(DryRunStatus::new(&examined.review, coverage));
+            }
+            if comments(link) && !is_proposal {
+                let review = without_clusters.unwrap_or(examined.review);
+                comment(link, follower, pull.number, review, examined.differences).await?;
             }
         }
         let pause = self
@@ -231,17 +248,9 @@ async fn comment(
     link: &Link,
     follower: &Follower,
     number: u64,
-    mut examined: files::Examined,
-) -> Result<Coverage, ForgeFailure> {
-    if link.settings.dry_run_comments {
-        clusters::dry_run(link, follower, &mut examined).await;
-    }
-    let files::Examined {
-        mut review,
-        differences,
-        coverage,
-        ..
-    } = examined;
+    mut review: Review,
+    differences: Vec<Difference>,
+) -> Result<(), ForgeFailure> {
     review.shows_effects = link.settings.effect_comments;
     if review.shows_effects {
         review.effects = follower.read(|view| {
@@ -252,6 +261,5 @@ async fn comment(
         });
     }
     link.call(Work::DryRuns, move |forge| review.tell(forge, number))
-        .await?;
-    Ok(coverage)
+        .await
 }
