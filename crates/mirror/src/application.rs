@@ -4,7 +4,7 @@
 
 use super::collection::Wanted;
 use super::text::{Audience, line, lines, truth};
-use regraft_api::ApplicationDocument;
+use regraft_api::{ApplicationDocument, TargetState};
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::IncidentId;
@@ -28,6 +28,7 @@ pub(super) fn object(
 ) -> Wanted {
     // The message of a synced target comes from its objects and pods.
     let message = match target.sync {
+        _ if target.is_corrected() => target.state_message.clone(),
         SyncState::Synced => quoted(&one_line(&target.message)),
         _ => target.message.clone(),
     };
@@ -73,10 +74,17 @@ fn conditions(target: &ApplicationDocument) -> Value {
     if is_verified && target.verified_by == Some(VerifiedBy::ReadyPods) {
         verified["reason"] = json!("ReadyPodsOnly");
     }
+    // A condition needs no new field, so it also works with the definitions of an earlier version.
+    let state = target.state();
+    let working = match state {
+        TargetState::Unknown | TargetState::Unreachable => "Unknown",
+        state => truth(state == TargetState::Healthy),
+    };
     json!([
         {"type": "Ready", "status": ready, "reason": ready_reason},
         {"type": "Synced", "status": synced, "reason": sync_reason},
         {"type": "Healthy", "status": healthy, "reason": target.health},
         verified,
+        {"type": "Working", "status": working, "reason": state.title()},
     ])
 }

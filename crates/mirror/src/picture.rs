@@ -7,7 +7,8 @@ use super::text::Audience;
 use super::{application, incident};
 use regraft_api::{ApplicationDocument, IncidentDocument, Story};
 use regraft_cluster::MirrorKind;
-use regraft_model::id::{ApplicationName, ClusterName, IncidentId};
+use regraft_model::health::Health;
+use regraft_model::id::{ApplicationName, ClusterName, IncidentId, TargetKey};
 use regraft_model::incident::Incident;
 use regraft_model::time::Timestamp;
 use regraft_state::view::View;
@@ -23,6 +24,8 @@ pub struct Facts {
     duties: BTreeMap<ClusterName, Duty>,
     clusters: BTreeSet<ClusterName>,
     targets: BTreeMap<ClusterName, Vec<ApplicationDocument>>,
+    /// The targets whose new member has not reported yet. It does so within a minute, if only that their health is unknown.
+    changing_member: BTreeSet<TargetKey>,
     /// The incidents of each cluster, newest first.
     shown: BTreeMap<ClusterName, Vec<IncidentId>>,
     /// The incidents that any cluster shows. The caller adds their suspects.
@@ -60,6 +63,12 @@ impl Facts {
             duties: BTreeMap::new(),
             clusters: view.clusters.keys().cloned().collect(),
             targets: BTreeMap::new(),
+            changing_member: view
+                .assignments
+                .keys()
+                .filter(|key| regraft_api::is_changing_member(view, key))
+                .cloned()
+                .collect(),
             shown: BTreeMap::new(),
             incidents: BTreeMap::new(),
         };
@@ -149,6 +158,14 @@ impl Facts {
             if let Some(until) = application::pending_until(target).filter(|it| now < *it) {
                 object = object.knowing(Knowledge::Pending);
                 picture.expires_at = picture.expires_at.into_iter().chain([until]).min();
+            }
+            // Each restart of a member would otherwise write all of its targets twice.
+            if self
+                .changing_member
+                .contains(&TargetKey::new(&target.name, cluster))
+                && target.health != Health::Unknown
+            {
+                object = object.knowing(Knowledge::Pending);
             }
             picture.applications.insert(target.name.to_string(), object);
         }

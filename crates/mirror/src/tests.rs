@@ -193,6 +193,62 @@ fn a_moment_of_unknown_health_causes_no_write() {
 }
 
 #[test]
+fn failing_requests_show_in_the_condition_working_and_leave_ready_as_it_is() {
+    use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
+    let mut view = world();
+    let key = TargetKey::new(&"shop".into(), &"east".into());
+    let mut status = TargetStatus {
+        key: key.clone(),
+        fence: Fence(1),
+        health: Health::Healthy,
+        ..TargetStatus::default()
+    };
+    status.sync.state = SyncState::Synced;
+    let errors = Impact::new(
+        ImpactKind::Errors,
+        ImpactStage::Confirmed,
+        NOW,
+        String::new(),
+    );
+    for (impact, working, reason) in [
+        (None, "True", "Healthy"),
+        (Some(errors), "False", "Failing"),
+    ] {
+        status.traffic.services = vec![ServiceStatus {
+            impact,
+            ..ServiceStatus::default()
+        }];
+        view.statuses.insert(key.clone(), status.clone());
+        let (_, shown) = east(&view, 2).applications["shop"].parts();
+        assert_eq!(shown["conditions"][0]["status"], "True");
+        let expected = json!({"type": "Working", "status": working, "reason": reason});
+        assert_eq!(shown["conditions"][4], expected);
+    }
+}
+
+#[test]
+fn a_change_of_member_causes_no_write() {
+    let mut view = world();
+    let key = TargetKey::new(&"shop".into(), &"east".into());
+    let mut status = TargetStatus {
+        key: key.clone(),
+        fence: Fence(1),
+        health: Health::Healthy,
+        ..TargetStatus::default()
+    };
+    status.sync.state = SyncState::Synced;
+    view.statuses.insert(key.clone(), status);
+    let mut collection = Collection::default();
+    for name in ["cart", "shop"] {
+        let (labels, status) = east(&view, 2).applications[name].parts();
+        collection.see(live(name, 1, labels, status));
+    }
+    view.assignments.get_mut(&key).unwrap().fence = Fence(2);
+    let picture = east(&view, 2);
+    assert_eq!(writes(&collection, goal(&picture.applications)).len(), 0);
+}
+
+#[test]
 fn a_cluster_sees_only_its_own_targets_and_evidence() {
     let mut view = world();
     view.incidents.insert("shop-1".into(), incident(1, NOW));

@@ -6,7 +6,7 @@
 use crate::message::Words;
 use crate::pages::page;
 use crate::subject::{About, Kind, Standing, Subject};
-use regraft_api::{Unresolved, remaining_fault, statuses_of};
+use regraft_api::{TargetState, TargetStates, Unresolved, remaining_fault, statuses_of};
 use regraft_model::finding::TargetStatus;
 use regraft_model::id::IncidentId;
 use regraft_model::incident::{Incident, OutcomeKind};
@@ -55,8 +55,12 @@ pub(crate) fn of_dropped(view: &View, about: &About) -> Option<Subject> {
     let name = &view
         .application(&about.application.as_deref()?.into())?
         .name;
+    let states = TargetStates::new(view);
     let is_faulty = |status: &TargetStatus| {
-        let is_well = status.health == Health::Healthy || status.well_since.is_some();
+        // An application that waits for a load balancer is never healthy, so the state alone cannot decide.
+        let is_well = (status.health == Health::Healthy || status.well_since.is_some())
+            && status.blind_spots.is_empty()
+            && states.of(&status.key).state != TargetState::Failing;
         !status.findings.is_empty()
             || !status.troubles.is_empty()
             || (!is_well && about.clusters.contains(status.key.cluster.as_str()))

@@ -4,7 +4,8 @@
 use crate::{Beat, Person};
 use regraft_api::{
     FailurePath, IncidentRow, MemberDocument, Overview, Page, ProblemDocument, PullRequestDocument,
-    RepositoryDocument, RevisionRow, Score, ServiceDocument, Situation, Story, TargetRow, Verdict,
+    RepositoryDocument, RevisionRow, Score, ServiceDocument, Situation, Story, TargetRow,
+    TargetState, Verdict,
 };
 use regraft_model::alerts::ApplicationAlerts;
 use regraft_model::link::Link;
@@ -70,6 +71,8 @@ pub struct FleetSummary {
 pub struct ApplicationDetail {
     /// Its name.
     pub name: ApplicationName,
+    /// The state of its worst target.
+    pub state: TargetState,
     /// The repository that holds it.
     pub repository: RepositoryName,
     /// The folder of its manifests.

@@ -11,6 +11,7 @@
 
 use super::member::Member;
 use super::state;
+use regraft_api::{ExplainedState, TargetState};
 use regraft_engine::Report;
 use regraft_model::finding::{SyncReason, SyncState, TargetStatus};
 use regraft_model::health::Health;
@@ -120,6 +121,7 @@ struct Standing {
     sync: SyncState,
     reason: String,
     health: Health,
+    state: TargetState,
     revision: Option<Revision>,
 }
 
@@ -148,6 +150,7 @@ impl Logged {
                 sync: status.sync.state,
                 reason: status.sync.reason.clone(),
                 health: status.health,
+                state: ExplainedState::of_status(status).state,
                 revision: status.applied.as_ref().map(|it| it.revision.clone()),
             };
             // A retry of a failed apply would otherwise log the same two lines again and again.
@@ -247,16 +250,15 @@ fn log_news(news: &News) {
     }
 }
 
+/// Only the written records are at hand, so the line does not consider incidents. Those have their own lines.
 fn log_target(status: &TargetStatus) {
     let applied = status.applied.as_ref();
     let revision = applied.map(|it| it.revision.short()).unwrap_or_default();
-    let (sync, health) = (status.sync.state, status.health);
-    let why = match sync {
-        SyncState::Synced if !status.health_message.is_empty() => &status.health_message,
-        _ => &status.sync.message,
-    };
-    let bad =
-        matches!(sync, SyncState::Blocked | SyncState::Unreachable) || health == Health::Degraded;
+    let (sync, explained) = (status.sync.state, ExplainedState::of_status(status));
+    let health = explained.state.health_word(sync, status.health);
+    let why = &explained.message;
+    let bad = matches!(explained.state, TargetState::Failing | TargetState::Blocked)
+        || explained.state.corrects(sync, status.health);
     let next = bad.then(|| format!("see `regraft get applications {}`", status.key.application));
     // The macros take their level as a constant.
     macro_rules! say {
@@ -371,6 +373,27 @@ mod tests {
         let lost = target(SyncState::Unreachable, Health::Unknown);
         assert_eq!(logged.state(&lost), [], "its cluster is logged once");
         assert_eq!(logged.state(&synced), [], "it is as it was before");
+    }
+
+    #[test]
+    fn a_target_with_healthy_objects_is_logged_when_its_requests_begin_to_fail() {
+        use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
+        let mut logged = Logged::default();
+        let mut view = target(SyncState::Synced, Health::Healthy);
+        assert_eq!(logged.state(&view).len(), 1);
+        let since = regraft_model::Timestamp(1);
+        let impact = Impact::new(
+            ImpactKind::Errors,
+            ImpactStage::Confirmed,
+            since,
+            String::new(),
+        );
+        let status = view.statuses.values_mut().next().unwrap();
+        status.traffic.services.push(ServiceStatus {
+            impact: Some(impact),
+            ..ServiceStatus::default()
+        });
+        assert_eq!(logged.state(&view).len(), 1);
     }
 
     fn report(messages: &[&str]) -> Report {

@@ -25,6 +25,7 @@ spec:
         - { name: Mode, type: string, jsonPath: .status.mode }
         - { name: Incident, type: string, jsonPath: .status.incident }
         - { name: Age, type: date, jsonPath: .metadata.creationTimestamp }
+        - { name: State, type: string, jsonPath: '.status.conditions[?(@.type=="Working")].reason' }
         - { name: Verified, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Verified")].status' }
         - { name: Repository, type: string, priority: 1, jsonPath: .status.repository }
         - { name: Path, type: string, priority: 1, jsonPath: .status.path }
@@ -56,7 +57,7 @@ spec:
                 health:
                   type: string
                   description: "The worst health of its objects: Healthy, Progressing, Degraded, Missing, Suspended or Unknown."
-                message: { type: string, description: The cause of `sync` or of `health`. }
+                message: { type: string, description: "The cause of `sync`, of `health`, or of a state that is worse than both." }
                 revision: { type: string, description: The commit whose files regraft applied last. }
                 shortRevision: { type: string, description: The first characters of `revision`. }
                 verifiedRevision: { type: string, description: The last commit that stayed healthy for the policy's `verifyFor`. }
@@ -70,7 +71,8 @@ spec:
                   type: array
                   description: >-
                     For `kubectl wait`. Synced: the cluster matches Git. Healthy: all objects are healthy. Ready: both hold.
-                    Verified: the applied revision stayed healthy for the policy's `verifyFor`.
+                    Verified: the applied revision stayed healthy for the policy's `verifyFor`. Working: it is ready, its
+                    users see no failure, and regraft has lost no source of evidence; the reason is the application's state.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -34,14 +34,14 @@ pub(super) async fn clusters(
                 .as_ref()
                 .map(|reported| reported.iter().find(|it| it.name == row.name));
             match found {
-                // Another member counts the applications of all teams.
-                Ok(Some(found)) if view.is_restricted => {
+                // Another member counts the applications of all teams, and asks for no proof of its state.
+                Ok(Some(found)) => {
                     *row = ClusterDocument {
                         applications: row.applications,
+                        states: std::mem::take(&mut row.states),
                         ..found.clone()
                     };
                 }
-                Ok(Some(found)) => row.clone_from(found),
                 Ok(None) => {}
                 Err(why) => {
                     row.message = format!(

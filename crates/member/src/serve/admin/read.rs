@@ -177,6 +177,7 @@ pub(super) async fn fresh(
 ) -> Result<View, Refusal> {
     wait(member, consistency).await?;
     let mut view = state::view(&member.replica)?;
+    view.is_stale = documents::is_stale(member, asked(consistency));
     rights.restrict(&mut view);
     Ok(view)
 }

@@ -15,6 +15,11 @@ use regraft_api::{
 use regraft_model::id::MemberId;
 use regraft_state::view::View;
 
+/// Whether this member's state may have fallen behind the majority's.
+pub(super) fn is_stale(member: &Member, asked: Asked) -> bool {
+    proof(member, asked) == Proof::Old
+}
+
 /// Every cluster that is configured, known or connected.
 pub(super) fn clusters(view: &View, member: &Member) -> Vec<ClusterDocument> {
     regraft_api::clusters(view, member.config.member, &member.clusters.standings())
@@ -106,7 +111,7 @@ pub(super) fn status(
         term: status.term,
         applied: status.applied,
         confirmed_at: member.confirmed_at(),
-        stale: proof(member, asked) == Proof::Old,
+        stale: is_stale(member, asked),
         heads: view.heads.values().cloned().collect(),
         members: members(member, asked),
         clusters: clusters(view, member),

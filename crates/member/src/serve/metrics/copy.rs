@@ -4,7 +4,8 @@ use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
     ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
-    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, Series,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, ByTargetAndState,
+    Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;
@@ -80,7 +81,8 @@ impl Series {
                 .set(seconds(Timestamp(tls.expires_ms())));
         }
         match state::view(&member.replica) {
-            Ok(view) => {
+            Ok(mut view) => {
+                view.is_stale = documents::is_stale(member, documents::Asked::AsItIs);
                 self.copy_incidents(&view);
                 self.score.copy(&view);
                 self.alerts.copy(&member.alerts.known(), &view);
@@ -141,6 +143,7 @@ impl Series {
     fn copy_applications(&self, view: &View) {
         self.sync_status.clear();
         self.health_status.clear();
+        self.application_state.clear();
         self.application_info.clear();
         for row in regraft_api::applications(view) {
             let label = |status: String| ByApplicationAndStatus {
@@ -154,6 +157,12 @@ impl Series {
             self.health_status
                 .get_or_create(&label(row.health.to_string()))
                 .set(1);
+            let label = ByTargetAndState {
+                application: row.name.to_string(),
+                cluster: row.cluster.to_string(),
+                state: row.state().as_str(),
+            };
+            self.application_state.get_or_create(&label).set(1);
             let label = ByApplicationAndRevision {
                 application: row.name.to_string(),
                 cluster: row.cluster.to_string(),

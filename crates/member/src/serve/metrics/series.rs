@@ -12,6 +12,7 @@ labels! {
     ByApplicationAndRevision { application: String, cluster: String, repository: String, revision: String }
     ByApplication { application: String }
     ByApplicationAndState { application: String, state: &'static str }
+    ByTargetAndState { application: String, cluster: String, state: &'static str }
     ByRepository { repository: String }
     ByInvariant { invariant: String }
     ByKind { kind: String }
@@ -71,6 +72,8 @@ series! {
             "1 for the current sync status of an application in a cluster";
         health_status: Family<ByApplicationAndStatus, Gauge> => "application_health_status",
             "1 for the current health status of an application in a cluster";
+        application_state: Family<ByTargetAndState, Gauge> => "application_state",
+            "1 for the current state of an application in a cluster, by its objects, requests and incidents, and by what regraft can see";
         application_info: Family<ByApplicationAndRevision, Gauge> => "application_info",
             "Always 1; the `revision` label is the applied revision, and is empty before the first apply";
         incidents: Family<ByPhase, Gauge> => "incidents",

@@ -53,6 +53,10 @@ async fn beats(member: &Member, viewers: &Viewers) {
             return;
         }
         let is_due = (beat.now.0 - last_sent.now.0).abs() >= BEAT_PERIOD_MS;
+        if beat.stale != last_sent.stale {
+            // The states of the targets follow the majority, although nothing was written.
+            send(viewers, News::Changed(Arc::default()));
+        }
         if is_due || (beat.stale, beat.leader) != (last_sent.stale, last_sent.leader) {
             send(viewers, News::Beat(beat));
             last_sent = beat;

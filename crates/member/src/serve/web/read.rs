@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use regraft_api::{
     BadVersionRow, ConnectionState, FailurePath, GateDocument, GateQuery, GateResult,
     IncidentFilter, Page, ReportDocument, RevisionRow, Score, ScoreFilter, Search, Story,
-    TargetFilter, TargetRow, Window,
+    TargetFilter, TargetRow, TargetState, Window,
 };
 use regraft_model::Seconds;
 use regraft_model::finding::TargetStatus;
@@ -180,6 +180,7 @@ impl Dashboard {
             let clusters = board.clusters_of(name);
             Some(ApplicationDetail {
                 name: name.clone(),
+                state: regraft_api::application_state(view, name),
                 repository: application.repository.clone(),
                 path: application.path.clone(),
                 mode: application.mode,
@@ -386,6 +387,7 @@ impl Dashboard {
             rows.sort_by_key(|row| {
                 (
                     row.connection != ConnectionState::Lost,
+                    !row.states.contains_key(&TargetState::Failing),
                     row.message.is_empty(),
                 )
             });

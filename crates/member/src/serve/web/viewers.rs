@@ -1,6 +1,6 @@
 //! What all viewers share. It exists from the first request until a minute after the last.
 
-use super::{Dashboard, news, unreadable};
+use super::{Dashboard, beat, news, unreadable};
 use crate::serve::live::Follower;
 use crate::serve::rights::Rights;
 use futures::FutureExt as _;
@@ -10,7 +10,7 @@ use regraft_process::clock;
 use regraft_state::view::View;
 use regraft_web::{News, Refusal};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{broadcast, watch};
@@ -28,6 +28,8 @@ const PARTS_MAX: usize = 32;
 pub(super) struct Viewers {
     sorted: Mutex<Sorted>,
     asked_at_ms: AtomicI64,
+    /// Whether the member lacked a majority at the last request.
+    is_stale: AtomicBool,
     pub(super) news: broadcast::Sender<News>,
     pub(super) reports: watch::Sender<Option<Arc<RepositoryReports>>>,
     /// With the time at which the members were asked.
@@ -38,8 +40,10 @@ struct Sorted {
     follower: Follower,
     /// Made when somebody asks, not at each change.
     board: Option<Board>,
-    /// The same for the parts that people see, by the names of their teams.
-    parts: BTreeMap<Vec<String>, (View, Board)>,
+    /// The same for the parts that people see, by the names of their teams. The whole state is copied only while it is stale.
+    parts: BTreeMap<Option<Vec<String>>, (View, Board)>,
+    /// Whether `parts` were made without a majority.
+    are_parts_stale: bool,
 }
 
 /// What the engine and the leader know of repositories, beyond the state.
@@ -55,8 +59,10 @@ impl Dashboard {
     pub(super) async fn viewers(&self) -> Result<Arc<Viewers>, Refusal> {
         let mut known = self.viewers.lock().await;
         let now_ms = clock::now().0;
+        let is_stale = beat(&self.member).stale;
         if let Some(viewers) = known.upgrade() {
             viewers.asked_at_ms.store(now_ms, Ordering::Relaxed);
+            viewers.is_stale.store(is_stale, Ordering::Relaxed);
             return Ok(viewers);
         }
         let follower = self.member.follow().map_err(unreadable)?;
@@ -65,8 +71,10 @@ impl Dashboard {
                 follower: follower.clone(),
                 board: None,
                 parts: BTreeMap::new(),
+                are_parts_stale: is_stale,
             }),
             asked_at_ms: AtomicI64::new(now_ms),
+            is_stale: AtomicBool::new(is_stale),
             news: broadcast::Sender::new(NEWS_QUEUE),
             reports: watch::Sender::new(None),
             clusters: tokio::sync::Mutex::default(),
@@ -95,6 +103,7 @@ impl Viewers {
             follower,
             board,
             parts,
+            are_parts_stale,
         } = &mut *sorted;
         // Unconstrained: a task that has used up its turn would otherwise miss the change.
         let changed = tokio::task::unconstrained(follower.changed());
@@ -102,16 +111,23 @@ impl Viewers {
             *board = None;
             parts.clear();
         }
-        let Some(rights) = rights else {
+        let is_stale = self.is_stale.load(Ordering::Relaxed);
+        if std::mem::replace(are_parts_stale, is_stale) != is_stale {
+            parts.clear();
+        }
+        if rights.is_none() && !is_stale {
             return follower.read(|view| read(view, board.get_or_insert_with(|| Board::of(view))));
-        };
-        let teams = rights.team_names();
+        }
+        let teams = rights.map(Rights::team_names);
         if parts.len() >= PARTS_MAX && !parts.contains_key(&teams) {
             parts.pop_first();
         }
         let (view, board) = parts.entry(teams).or_insert_with(|| {
             let mut view = follower.read(View::clone);
-            rights.restrict(&mut view);
+            view.is_stale = is_stale;
+            if let Some(rights) = rights {
+                rights.restrict(&mut view);
+            }
             let board = Board::of(&view);
             (view, board)
         });

@@ -111,7 +111,8 @@ pub(crate) fn the_escalation_rule_fires_once(prometheus: &Prometheus) {
 pub(crate) fn every_panel_has_data(prometheus: &Prometheus, since_s: i64) {
     for (title, expected) in [
         ("Escalated", 1),
-        ("Degraded", 2),
+        ("Failing", 2),
+        ("Not seen", 0),
         ("Proposals", 0),
         ("Lost clusters", 0),
         ("Members in trouble", 0),

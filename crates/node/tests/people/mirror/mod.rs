@@ -75,7 +75,7 @@ impl World {
     }
 
     fn kubectl_lists_and_explains_applications(&self) {
-        for condition in ["Ready", "Verified"] {
+        for condition in ["Ready", "Verified", "Working"] {
             self.kubectl(
                 "east",
                 &format!("wait --for=condition={condition} rgapp --all"),
@@ -89,7 +89,7 @@ impl World {
         let head = &shop["status"]["revision"].as_str().unwrap()[..8];
         let table = self.kubectl("east", "get incidents,applications --namespace=kube-system");
         let expected = [
-            "NAME SYNC HEALTH REVISION MODE INCIDENT AGE",
+            "NAME SYNC HEALTH REVISION MODE INCIDENT AGE STATE",
             "pay Synced Healthy",
             &format!("shop Synced Healthy {head} auto"),
         ];
