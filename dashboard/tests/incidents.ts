@@ -44,7 +44,10 @@ scenario("incidents appear on the open page, and take neither its focus nor its 
   await inspect(page, "fleet");
   await link(page, /^payments in us-east/).click();
   await sees(card(page, "Objects in us-east").getByRole("row").nth(3), "payments:crash-1.10.0");
+  await sees(page.locator(".below"), "Failing");
   await inspect(page, "application-failing");
+  await link(page, "Clusters").click();
+  await sees(page.getByRole("row", { name: "us-east" }), "1 failing");
 });
 
 scenario("one click tells a new user why storefront was rolled back, by whom, and how to forbid it", async ({ page }) => {

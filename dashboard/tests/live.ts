@@ -62,6 +62,9 @@ scenario("the page tells of a member without a majority and of a killed one, and
   await ask({ kill: 2 });
   await ask({ kill: 3 });
   await sees(page.getByRole("alert"), "Member 1 cannot reach a majority");
+  // The member cannot know whether its last reports still hold.
+  await link(page, /^cart in us-east: .* Unknown$/).waitFor();
+  await link(page, "0 healthy").waitFor();
 
   await ask({ kill: 1 });
   await sees(page.getByRole("alert"), "The connection to the member is lost");

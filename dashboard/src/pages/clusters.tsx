@@ -1,11 +1,12 @@
 import { withQuery } from "../api/client";
 import { useDocument } from "../api/document";
 import type { ClusterDocument, PageOfClusterDocument } from "../api/documents";
-import { State } from "../parts/badge";
+import { Badge, State, toneOf } from "../parts/badge";
 import { Pager, Search } from "../parts/filters";
 import { Loaded } from "../parts/notice";
 import { Card, Page } from "../parts/page";
 import { type Column, Table } from "../parts/table";
+import { TARGET_STATES } from "../parts/targets";
 import { count, Words } from "../parts/text";
 import { Age } from "../parts/time";
 import { parameter } from "../shell/router";
@@ -21,7 +22,7 @@ const COLUMNS: Column<ClusterDocument>[] = [
     ),
   },
   { title: "Kubernetes", kind: "value", cell: (it) => it.version || null },
-  { title: "Applications", kind: "value", cell: (it) => it.applications },
+  { title: "Applications", cell: (cluster) => <Applications cluster={cluster} /> },
   { title: "Metrics last read", kind: "value", cell: (it) => (it.metrics?.at ? <Age at={it.metrics.at} /> : null) },
   {
     title: "Message",
@@ -29,6 +30,22 @@ const COLUMNS: Column<ClusterDocument>[] = [
     cell: (it) => <Words>{it.message || it.metrics?.message || it.metrics?.source || ""}</Words>,
   },
 ];
+
+/** A cluster that is ready may be full of failing applications. */
+function Applications({ cluster: { applications, states } }: { cluster: ClusterDocument }) {
+  if (applications === 0) {
+    return <span>none</span>;
+  }
+  return (
+    <>
+      {TARGET_STATES.filter((state) => states[state]).map((state) => (
+        <span key={state}>
+          <Badge tone={toneOf(state)}>{`${states[state]} ${state}`}</Badge>{" "}
+        </span>
+      ))}
+    </>
+  );
+}
 
 export function ClustersPage() {
   const search = parameter("search");
@@ -40,7 +57,7 @@ export function ClustersPage() {
     ? "No cluster matches. Change the search."
     : "No cluster yet. Commit a Cluster to `.regraft/` in your repository.";
   return (
-    <Page title="Clusters" below="Unreachable clusters come first">
+    <Page title="Clusters" below="Unreachable clusters come first, then those with failing applications">
       <Card
         title={clusters.document ? count(clusters.document.total, "cluster") : "Clusters"}
         tools={<Search label="Search clusters" />}

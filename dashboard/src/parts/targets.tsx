@@ -1,14 +1,25 @@
 import { path } from "../api/client";
-import type { TargetRow } from "../api/documents";
+import type { TargetRow, TargetState } from "../api/documents";
 import { hereWith } from "../shell/router";
 import { State } from "./badge";
 import { type Column, Table } from "./table";
 import { ApplicationLink, Revision, Words } from "./text";
 import { Age } from "./time";
 
+/** Worst first. */
+export const TARGET_STATES: TargetState[] = [
+  "failing",
+  "blocked",
+  "unreachable",
+  "unknown",
+  "progressing",
+  "suspended",
+  "healthy",
+];
+
 const STANDING: Column<TargetRow>[] = [
+  { title: "State", cell: (target) => <State word={target.state} /> },
   { title: "Sync", cell: (it) => <State word={it.sync} /> },
-  { title: "Health", cell: (target) => <TargetHealth of={target} /> },
   { title: "Revision", kind: "value", cell: (it) => it.revision && <Revision id={it.revision} repository={it.repository} /> },
 ];
 
@@ -39,7 +50,7 @@ const COLUMNS: Record<"fleet" | "application", Column<TargetRow>[]> = {
           </>
         ),
     },
-    { title: "Since", kind: "value", cell: (it) => <Age at={it.since} /> },
+    { title: "Since", kind: "value", cell: (it) => <Age at={it.stateSince} /> },
     MESSAGE,
   ],
 };
@@ -51,23 +62,18 @@ export function TargetTable({ of, rows, empty }: { of: keyof typeof COLUMNS; row
 
 export function TargetMessage({ of: target }: { of: TargetRow }) {
   const incident = target.incident ?? target.unresolvedIncident;
+  const note = target.suspended || target.configuration;
   return (
     <>
       {incident && <a href={path`/incidents/${incident}`}>Incident {incident}</a>}
-      {target.harm && (
+      <p>
+        <Words>{target.stateMessage}</Words>
+      </p>
+      {note && !target.stateMessage.includes(note) && (
         <p>
-          <Words>{target.harm}</Words>
+          <Words>{note}</Words>
         </p>
       )}
-      <p>
-        <Words>{target.suspended || target.message || target.configuration || ""}</Words>
-      </p>
     </>
   );
-}
-
-/** Kubernetes calls a workload healthy while its requests fail, and progressing however long it has no pods. */
-export function TargetHealth({ of }: { of: TargetRow }) {
-  const isUnderstated = of.state === "failing" && of.health !== "Degraded" && of.health !== "Missing";
-  return <State word={isUnderstated ? "Failing" : of.health} />;
 }

@@ -7,6 +7,7 @@ import type { ApplicationDetail, AuditPage, PageOfTargetRow } from "../../api/do
 import { act } from "../../api/session";
 import { Action, Actions, ApplicationPause, Suspended } from "../../parts/actions";
 import { AlertCard } from "../../parts/alerts";
+import { State } from "../../parts/badge";
 import { Deployer } from "../../parts/deployer";
 import { Confirmation } from "../../parts/dialog";
 import { Pager } from "../../parts/filters";
@@ -52,6 +53,7 @@ function Origin({ application }: { application: ApplicationDetail }) {
   const deployer = deployerOf(application);
   return (
     <span>
+      <State word={application.state} />{" "}
       {deployer ? (
         <>
           Deployed by <Deployer of={deployer} />

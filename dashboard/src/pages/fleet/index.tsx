@@ -2,7 +2,7 @@
 
 import { path, withQuery } from "../../api/client";
 import { useDocument } from "../../api/document";
-import type { FleetSummary, Grid as GridDocument, PageOfTargetRow, RepositoryDocument, TargetState } from "../../api/documents";
+import type { FleetSummary, Grid as GridDocument, PageOfTargetRow, RepositoryDocument } from "../../api/documents";
 import { act } from "../../api/session";
 import { Action, Actions, Pause, SuspensionNotice } from "../../parts/actions";
 import { toneOf } from "../../parts/badge";
@@ -12,7 +12,7 @@ import { Icon } from "../../parts/icon";
 import { IncidentList } from "../../parts/incidents";
 import { Loaded, Notice } from "../../parts/notice";
 import { Card, Page } from "../../parts/page";
-import { TargetTable } from "../../parts/targets";
+import { TARGET_STATES, TargetTable } from "../../parts/targets";
 import { count, OwnWords, sentence, Words } from "../../parts/text";
 import { parameter } from "../../shell/router";
 import { Grid } from "./grid";
@@ -25,8 +25,6 @@ const VIEWS: [string, string][] = [
   ["", "Grid"],
   ["list", "List"],
 ];
-/** Worst first. */
-const TARGET_STATES: TargetState[] = ["failing", "blocked", "unreachable", "unknown", "progressing", "suspended", "healthy"];
 
 export function FleetPage() {
   const overview = useDocument<FleetSummary>("/api/overview");

@@ -6,11 +6,10 @@ import { useDocument } from "../../api/document";
 import type { IncidentDetail, Story } from "../../api/documents";
 import { Suspended } from "../../parts/actions";
 import { AlertCard } from "../../parts/alerts";
-import { IncidentState } from "../../parts/badge";
+import { IncidentState, State } from "../../parts/badge";
 import { Deployer } from "../../parts/deployer";
 import { Loaded } from "../../parts/notice";
 import { Card, Facts, Page } from "../../parts/page";
-import { TargetHealth } from "../../parts/targets";
 import { ApplicationLink, OutsideLink, OwnWords, Repository, Revision, sentence, TeamLinks, Words } from "../../parts/text";
 import { Age, Clock, span } from "../../parts/time";
 import { Decisions } from "./decisions";
@@ -170,9 +169,9 @@ function Details({ incident: { story, mode, targets } }: { incident: IncidentDet
           ),
           Commit: repair?.commit && <Revision id={repair.commit} />,
           Proposal: repair?.proposal && <code>{repair.proposal}</code>,
-          "Current health": targets.map((it) => (
+          "Current state": targets.map((it) => (
             <p key={it.cluster}>
-              <TargetHealth of={it} /> in {it.cluster}
+              <State word={it.state} /> in {it.cluster}
             </p>
           )),
         }}
