@@ -27,11 +27,20 @@ func build(asked request, files *files, running func(file string)) built {
 	if asked.Decryption == nil {
 		return first.notDecrypted(answer)
 	}
+	public := newPass(nil).run()
+	publicObjects := public.Objects
+	if len(publicObjects) == 0 && len(answer.Objects) > 0 {
+		// The schema of a chart may refuse a placeholder, for example as too short for a password.
+		unchecked := newPass(nil)
+		unchecked.asked.Deployer.SkipsSchema = true
+		publicObjects = unchecked.run().Objects
+	}
+	answer.SecretReferences = secretReferences(answer.Objects, publicObjects)
 	if len(answer.Objects) == 0 || first.seed == "" {
-		return first.markConfidential(answer, newPass(nil).run())
+		return first.markConfidential(answer, public)
 	}
 	other := reseeded.run()
-	answer = first.markConfidential(first.markGenerated(answer, other), newPass(nil).run())
+	answer = first.markConfidential(first.markGenerated(answer, other), public)
 	if asked.Existing == nil || hasError(answer.Problems) {
 		return answer
 	}

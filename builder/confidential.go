@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,32 @@ func (p *pass) markConfidential(answer, public built) built {
 		answer.Objects[i].annotate(confidentialAnnotation, fingerprint(source.dataKey, "salt", it.decoded().identity()))
 	}
 	return answer
+}
+
+// secretReferences returns the images and the chart labels that a pass without keys does not give. They are no part of the
+// mark, because another annotation would change the digests of objects, and so run their hooks again.
+func secretReferences(objects, public []object) []string {
+	secret := referencesIn(objects)
+	for reference := range referencesIn(public) {
+		delete(secret, reference)
+	}
+	return slices.Sorted(maps.Keys(secret))
+}
+
+// referenceFields end the pointers of the texts from which regraft reads versions.
+var referenceFields = []string{"/image", "/imageName", "/labels/helm.sh~1chart"}
+
+func referencesIn(objects []object) map[string]bool {
+	found := map[string]bool{}
+	for _, it := range objects {
+		rewriteTexts(it.decoded(), func(pointer, text string) string {
+			if slices.ContainsFunc(referenceFields, func(field string) bool { return strings.HasSuffix(pointer, field) }) {
+				found[text] = true
+			}
+			return text
+		})
+	}
+	return found
 }
 
 // neverQuoteValues are the reasons whose messages hold no text of a library.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -243,6 +244,32 @@ func TestEveryObjectThatDependsOnASecretIsMarkedAndSalted(t *testing.T) {
 	contains(t, marked(found), `{"name":"plain"}`, `{*"name":"hashed"},"sum":"f52fbd32`)
 	if found == withEncryptedValues(t, template, member) {
 		t.Error("the object follows from the password alone")
+	}
+}
+
+func TestOnlyReferencesThatDependOnASecretAreSecret(t *testing.T) {
+	const files = bareChart + `-- app/v.enc.yaml --
+password: hunter2-and-more
+-- app/templates/a.yaml --
+kind: Pod
+metadata:
+  name: web
+  labels: {helm.sh/chart: shop-1.0.0}
+  annotations: {checksum: "{{ sha256sum .Values.password }}"}
+spec:
+  containers:
+    - {name: web, image: "acme/web:2"}
+    - {name: private, image: "acme/private:{{ upper .Values.password }}"}
+`
+	const refusesPlaceholder = `-- app/values.schema.json --
+{"properties": {"password": {"minLength": 12}}}
+`
+	for _, text := range []string{files, files + refusesPlaceholder} {
+		asked := request{Path: "app", Tool: toolHelm, Decryption: member, Helm: helmOptions{ValuesFiles: []string{"v.enc.yaml"}}}
+		answer := build(asked, onDisk(encryptedFolderOf(t, text)), func(string) {})
+		if !slices.Equal(answer.SecretReferences, []string{"acme/private:HUNTER2-AND-MORE"}) {
+			t.Error(answer.SecretReferences, answer.Problems)
+		}
 	}
 }
 

@@ -90,6 +90,8 @@ type built struct {
 	// Reads says what a chart reads of its context, and Assumed what a build without a cluster takes for that.
 	Reads   chartReads `json:"reads"`
 	Assumed string     `json:"assumed,omitempty"`
+	// SecretReferences are the images and the chart labels in Objects that depend on a decrypted value.
+	SecretReferences []string `json:"secretReferences,omitempty"`
 	// Ends says that this process ends with this answer.
 	Ends bool `json:"ends,omitempty"`
 }

@@ -47,6 +47,8 @@ pub(crate) struct Release {
     /// The objects that the outline needs, until it is connected.
     objects: Packed,
     pub(crate) changed: BTreeSet<ObjectKey>,
+    /// All versions that it runs.
+    running: BTreeSet<Version>,
     pub(crate) versions: Vec<VersionChange>,
     pub(crate) summary: String,
     /// Why its revert needs a person.
@@ -138,8 +140,12 @@ impl Timelines {
             {
                 let objects =
                     Vec::from_iter(rendered.objects.into_iter().map(|found| found.object));
+                let running = objects
+                    .iter()
+                    .flat_map(|object| Version::public_in(object, &files));
                 let older = Release {
                     is_repair,
+                    running: running.collect(),
                     ..Release::new(commit, &objects)
                 };
                 self.add_older(timeline, older, (&objects, &newer));
@@ -247,6 +253,7 @@ impl Release {
             outline,
             objects,
             changed: BTreeSet::new(),
+            running: BTreeSet::new(),
             versions: Vec::new(),
             summary: String::new(),
             danger: None,
@@ -263,8 +270,6 @@ impl Release {
             .filter(|key| from.get(key) != to.get(key))
             .cloned()
             .collect();
-        let [before, after] =
-            [old, new].map(|objects| BTreeSet::from_iter(objects.iter().flat_map(Version::all_in)));
         let [old, new] = [old, new].map(|objects| {
             BTreeMap::from_iter(objects.iter().map(|object| (object.key(), object)))
         });
@@ -292,7 +297,7 @@ impl Release {
             .first()
             .map(|danger| format!("its revert {danger}"));
         let named = history::Release {
-            changes: VersionChange::between(&before, &after),
+            changes: VersionChange::between(&older.running, &self.running),
             objects: revert
                 .keys()
                 .map(|key| format!("{} {}", key.kind, key.name))

@@ -275,6 +275,7 @@ fn built(answer: Answer, inputs: Inputs) -> Built {
         inputs,
         reads: answer.reads,
         assumed: answer.assumed,
+        secret_references: answer.secret_references,
     }
 }
 

@@ -32,6 +32,7 @@ pub(crate) struct Packed {
     pub(crate) inputs: Inputs,
     reads: ChartReads,
     assumed: String,
+    secret_references: Vec<String>,
     bytes: usize,
 }
 
@@ -48,6 +49,7 @@ impl Packed {
             inputs: built.inputs.clone(),
             reads: built.reads,
             assumed: built.assumed.clone(),
+            secret_references: built.secret_references.clone(),
             bytes: request.len() + text + INPUT_BYTES * (1 + built.inputs.0.len()),
         }
     }
@@ -63,6 +65,7 @@ impl Packed {
             inputs: self.inputs.clone(),
             reads: self.reads,
             assumed: self.assumed.clone(),
+            secret_references: self.secret_references.clone(),
         }
     }
 }

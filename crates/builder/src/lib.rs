@@ -53,6 +53,8 @@ pub struct Built {
     pub reads: ChartReads,
     /// For people: what the build of a chart took for these, if the options have no context.
     pub assumed: String,
+    /// The images and the chart labels in `objects` that depend on a decrypted value.
+    pub secret_references: Vec<String>,
 }
 
 /// An object and where it comes from.

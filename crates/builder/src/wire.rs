@@ -99,6 +99,8 @@ pub(crate) struct Answer {
     pub(crate) reads: ChartReads,
     #[serde(default)]
     pub(crate) assumed: String,
+    #[serde(default, rename = "secretReferences")]
+    pub(crate) secret_references: Vec<String>,
     /// Whether the helper ends with this answer.
     #[serde(default)]
     pub(crate) ends: bool,

@@ -75,11 +75,11 @@ impl<'a> Target<'a> {
         let charts = named
             .filter(|version| version.artifact == Artifact::Chart)
             .cloned();
-        let objects = self
-            .rendered()
-            .into_iter()
-            .flat_map(|rendered| rendered.objects.iter());
-        objects.flat_map(Version::all_in).chain(charts).collect()
+        let images = self.rendered().into_iter().flat_map(|rendered| {
+            let objects = rendered.objects.iter();
+            objects.flat_map(move |object| Version::public_in(object, &rendered.files))
+        });
+        images.chain(charts).collect()
     }
 
     /// Its status in the replicated state.

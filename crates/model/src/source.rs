@@ -102,6 +102,8 @@ pub struct SourceTree {
     /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
     /// commit a plaintext.
     pub decrypted: BTreeMap<BlobId, Arc<Built>>,
+    /// The images and the chart labels in `built` and `decrypted` that depend on a decrypted value.
+    pub secret_references: BTreeSet<String>,
     /// The Application at this revision; only in the history of a built application.
     pub definition: Option<Arc<Definition>>,
     /// The Application as it was built, if its chart has a seed. The edge builds it again before a write.

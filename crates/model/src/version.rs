@@ -1,6 +1,8 @@
 //! Versions of images and charts, and the fleet's memory of the bad ones. All of this is recorded since format 5.
 
-use crate::{ApplicationName, ClusterName, IncidentId, Object, RepositoryName, Timestamp, words};
+use crate::{
+    ApplicationName, ClusterName, IncidentId, Object, RepositoryName, SourceTree, Timestamp, words,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -96,13 +98,37 @@ impl Version {
         Self::new(Artifact::Chart, name.rsplit('/').next()?, version).filter(|_| is_exact)
     }
 
-    /// The images of an object, and the chart that its labels name. Decrypted objects give none.
+    /// The images of an object, and the chart that its labels name. A decrypted object gives none, because only its files
+    /// tell which are secret: see [`Self::public_in`].
     #[must_use]
     pub fn all_in(object: &Object) -> BTreeSet<Self> {
         if object.is_confidential() {
             return BTreeSet::new();
         }
-        let chart = object.label("helm.sh/chart").and_then(|label| {
+        Self::referenced(object, |_| true)
+    }
+
+    /// The versions of an object of these files, without those that come from an encrypted value.
+    #[must_use]
+    pub fn public_in(object: &Object, files: &SourceTree) -> BTreeSet<Self> {
+        Self::referenced(object, |reference| {
+            !files.secret_references.contains(reference)
+        })
+    }
+
+    /// Whether a version of an object of these files comes from an encrypted value.
+    #[must_use]
+    pub fn is_hidden_in(object: &Object, files: &SourceTree) -> bool {
+        !Self::referenced(object, |reference| {
+            files.secret_references.contains(reference)
+        })
+        .is_empty()
+    }
+
+    /// `builder/confidential.go` reads the same fields.
+    fn referenced(object: &Object, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<Self> {
+        let label = object.label("helm.sh/chart");
+        let chart = label.filter(|label| is_wanted(label)).and_then(|label| {
             label
                 .match_indices('-')
                 .find_map(|(at, _)| Self::of_chart(&label[..at], &label[at + 1..]))
@@ -113,6 +139,7 @@ impl Version {
                 Value::Array(items) => waiting.extend(items),
                 Value::Object(fields) => {
                     let image = value["image"].as_str().or(value["imageName"].as_str());
+                    let image = image.filter(|image| is_wanted(image));
                     found.extend(image.and_then(Self::of_image));
                     waiting.extend(fields.values());
                 }
@@ -321,6 +348,26 @@ mod tests {
             ["2", "shop-web:2", "web:2", "shop-web:20"].map(|text| web.is_meant_by(text)),
             [false, true, false, false]
         );
+    }
+
+    #[test]
+    fn a_decrypted_object_hides_only_the_versions_that_come_from_encrypted_values() {
+        let object = Object(json!({
+            "metadata": {
+                "labels": {"helm.sh/chart": "shop-1.0.0"},
+                "annotations": {"regraft.dev/confidential": "salt"},
+            },
+            "spec": {"containers": [{"image": "web:2"}, {"image": "private:7"}]},
+        }));
+        let files = SourceTree {
+            secret_references: ["private:7".to_owned()].into(),
+            ..SourceTree::default()
+        };
+        let public = Version::public_in(&object, &files);
+        let public: Vec<String> = public.iter().map(Version::to_string).collect();
+        assert_eq!(public, ["web:2", "shop:1.0.0"]);
+        assert!(Version::is_hidden_in(&object, &files));
+        assert!(!Version::is_hidden_in(&object, &SourceTree::default()));
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! Recognises the ciphertext of SOPS, and keeps decrypted values out of problems.
 
 use crate::foreign::is_foreign;
+use crate::manifests::Rendered;
 use crate::yaml::{Content, MAX_NODES, Node, documents, text_of};
-use regraft_model::Problem;
+use regraft_model::version::Version;
+use regraft_model::{Application, Problem, Severity, SourceTree};
 
 /// How each encrypted value begins.
 const CIPHER_MARK: &str = "ENC[AES256_GCM,data:";
@@ -52,6 +54,31 @@ pub(crate) fn withhold(problem: &mut Problem) {
         .clone_into(&mut problem.message);
     "run `regraft validate`; if it finds nothing, run it on a decrypted copy of the file"
         .clone_into(&mut problem.action);
+}
+
+/// Warns of each object whose version `holdBadVersions` cannot check.
+pub(crate) fn warn_of_hidden_versions(
+    application: &Application,
+    tree: &SourceTree,
+    rendered: &mut Rendered,
+) {
+    if !application.policy.hold_bad_versions || tree.secret_references.is_empty() {
+        return;
+    }
+    for found in &rendered.objects {
+        if Version::is_hidden_in(&found.object, tree) {
+            rendered.problems.push(Problem {
+                location: found.location.clone(),
+                severity: Severity::Warning,
+                reason: "VersionHidden".to_owned(),
+                message: format!(
+                    "an image or the chart of {} may come from an encrypted value, so `holdBadVersions` and `regraft gate --version` do not see it",
+                    found.object.key()
+                ),
+                action: "keep images out of the encrypted values, and check that `regraft render` builds the application".to_owned(),
+            });
+        }
+    }
 }
 
 #[cfg(test)]

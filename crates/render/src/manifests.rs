@@ -2,7 +2,7 @@
 
 use crate::build_method::{BUILT_MARK, method_of};
 use crate::duplicates::drop_disputed;
-use crate::encrypted::withhold;
+use crate::encrypted::{warn_of_hidden_versions, withhold};
 use crate::excludes::Excludes;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
@@ -73,7 +73,9 @@ pub struct RenderedObject {
 /// links. Skips files and directories whose name begins with a dot. If a tool builds the folder, its objects are used
 /// instead.
 pub fn manifests(application: &Application, tree: &SourceTree) -> Rendered {
-    render(application, tree, Validation::Cluster)
+    let mut rendered = render(application, tree, Validation::Cluster);
+    warn_of_hidden_versions(application, tree, &mut rendered);
+    rendered
 }
 
 /// Like [`manifests`], for use without a cluster: also reports objects that every API server would reject.

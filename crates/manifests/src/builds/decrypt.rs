@@ -48,7 +48,8 @@ impl Builds {
     pub fn decrypted(&self, mut tree: SourceTree, application: &Application) -> SourceTree {
         for (path, file) in tree.files.iter().chain(&tree.beyond.files) {
             if is_encrypted(path, &file.bytes) && !leaves_out(application, path) {
-                let built = self.open(path, file, application);
+                let (built, secret_references) = self.open(path, file, application);
+                tree.secret_references.extend(secret_references);
                 tree.decrypted.insert(file.blob.clone(), Arc::new(built));
             }
         }
@@ -64,7 +65,13 @@ impl Builds {
         history
     }
 
-    fn open(&self, path: &str, file: &SourceFile, application: &Application) -> Built {
+    /// The objects of one file, and the references in them that are secret.
+    fn open(
+        &self,
+        path: &str,
+        file: &SourceFile,
+        application: &Application,
+    ) -> (Built, Vec<String>) {
         let (options, decryption) = (Options::default(), self.decryption(application));
         let built = self.builder().and_then(|builder| {
             builder.build_with(&OneFile(file), path, Tool::Sops, &options, &decryption)
@@ -73,15 +80,19 @@ impl Builds {
             Ok(built) => {
                 let objects = built.objects.iter();
                 let objects = objects.map(|it| (it.object.clone(), it.location.clone()));
-                Built {
+                let opened = Built {
                     objects: objects.collect(),
                     problems: built.problems.clone(),
-                }
+                };
+                (opened, built.secret_references.clone())
             }
-            Err(error) => Built {
-                objects: Vec::new(),
-                problems: vec![without_helper(path.to_owned(), &error)],
-            },
+            Err(error) => {
+                let failed = Built {
+                    objects: Vec::new(),
+                    problems: vec![without_helper(path.to_owned(), &error)],
+                };
+                (failed, Vec::new())
+            }
         }
     }
 }

@@ -65,6 +65,8 @@ pub struct Made {
     chart_reads: ChartReads,
     /// For people: what a build without a cluster took for these.
     pub(crate) assumed: String,
+    /// The images and the chart labels that depend on a decrypted value.
+    secret_references: Vec<String>,
 }
 
 impl Builds {
@@ -104,6 +106,7 @@ impl Builds {
             method: "",
             chart_reads: ChartReads::default(),
             assumed: String::new(),
+            secret_references: Vec::new(),
             inputs,
         }))
     }
@@ -148,6 +151,8 @@ impl Builds {
         });
         let context = built.as_ref().map(|it| (it.reads, it.assumed.clone()));
         let (chart_reads, assumed) = context.unwrap_or_default();
+        let secret_references = built.as_ref().map(|built| built.secret_references.clone());
+        let secret_references = secret_references.unwrap_or_default();
         let read = built
             .as_ref()
             .ok()
@@ -176,6 +181,7 @@ impl Builds {
             inputs,
             chart_reads,
             assumed,
+            secret_references,
         };
         let mut late = self.late.lock().unwrap_or_else(PoisonError::into_inner);
         late.remove(&application.name);
@@ -275,6 +281,7 @@ impl Made {
             id: self.id,
             built: Some(self.built),
             reads: self.chart_reads,
+            secret_references: self.secret_references.into_iter().collect(),
             ..tree
         }
     }

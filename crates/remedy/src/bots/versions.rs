@@ -96,10 +96,14 @@ pub(crate) fn undone(case: &Case<'_>, revert: &Revert<'_>) -> Vec<VersionChange>
         bad.extend(
             failing
                 .iter()
-                .flat_map(fleet::Version::all_in)
+                .flat_map(|object| public_versions(case, object))
                 .filter(fleet::Version::is_digest),
         );
-        good.extend(restored.iter().flat_map(fleet::Version::all_in));
+        good.extend(
+            restored
+                .iter()
+                .flat_map(|object| public_versions(case, object)),
+        );
     }
     for edit in &revert.edits {
         let text = text_after(case.history, edit)
@@ -117,7 +121,12 @@ pub(crate) fn undone(case: &Case<'_>, revert: &Revert<'_>) -> Vec<VersionChange>
 
 /// The failing workloads' images whose tags the revert removes from a file, and the charts that it removes.
 pub(super) fn reverted(case: &Case<'_>, revert: &Revert<'_>) -> BTreeSet<Version> {
-    let of_object = |object: &Option<Object>| versions_in(object.iter().map(|object| &object.0));
+    let of_object = |object: &Option<Object>| -> BTreeSet<Version> {
+        object
+            .iter()
+            .flat_map(|object| spelled_in(case, object))
+            .collect()
+    };
     let failing = revert
         .failing
         .iter()
@@ -140,12 +149,9 @@ pub(super) fn reverted(case: &Case<'_>, revert: &Revert<'_>) -> BTreeSet<Version
             .map(|image| name_and_tag(image));
         images.extend(live.filter_map(|(name, tag)| Version::new(Artifact::Image, name, tag)));
         let tip = regraft_render::manifests(case.application, &case.history.tip);
-        images.extend(versions_in(
-            revert
-                .failing
-                .iter()
-                .filter_map(|key| Some(&crate::history::find_object(&tip, key)?.0)),
-        ));
+        let failing = revert.failing.iter();
+        let objects = failing.filter_map(|key| crate::history::find_object(&tip, key));
+        images.extend(objects.flat_map(|object| spelled_in(case, object)));
     }
     let mut found = BTreeSet::new();
     for edit in &revert.edits {
@@ -175,6 +181,27 @@ pub(super) fn reverted(case: &Case<'_>, revert: &Revert<'_>) -> BTreeSet<Version
         found.clear();
     }
     found
+}
+
+/// The versions of an object before or after a revert, without those that come from an encrypted value.
+fn public_versions(case: &Case<'_>, object: &Object) -> BTreeSet<fleet::Version> {
+    let [at_tip, at_base] = [&case.history.tip, &case.history.base]
+        .map(|files| fleet::Version::public_in(object, files));
+    &at_tip & &at_base
+}
+
+/// The same as the object spells them. A tag in plain text does not make the name of its image public.
+fn spelled_in(case: &Case<'_>, object: &Object) -> BTreeSet<Version> {
+    let mut versions = versions_in([&object.0]);
+    if object.is_confidential() {
+        let public = public_versions(case, object);
+        versions.retain(|version| {
+            version
+                .in_fleet()
+                .is_some_and(|version| public.contains(&version))
+        });
+    }
+    versions
 }
 
 pub(super) fn in_file(path: &str, bytes: &[u8]) -> BTreeSet<Version> {
