@@ -7,6 +7,7 @@ use regraft_model::apply::{ActRequest, ApplyRequest, KindVersion};
 use regraft_model::config::MetricsSpec;
 use regraft_model::git::{CommitRequest, Removal};
 use regraft_model::release::InspectRequest;
+use regraft_model::same_files::SameFiles;
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fence, IncidentId, InvariantId, MemberId, ObjectKey,
     RepositoryName, Revision, Seconds, TargetKey,
@@ -61,6 +62,8 @@ pub enum Effect {
         repository: RepositoryName,
         /// Exclusive start.
         from: Revision,
+        /// If present, a commit with these files may take the place of a start that a force push has removed.
+        same_files: Option<SameFiles>,
         /// Inclusive end.
         to: Revision,
         /// Application.
@@ -214,6 +217,8 @@ pub struct BuildRequest {
     pub application: Application,
     /// The revision to build.
     pub revision: Revision,
+    /// Its files. Another tool may go on naming a commit that a force push has removed.
+    pub same_files: SameFiles,
 }
 
 /// The severity of a log message.

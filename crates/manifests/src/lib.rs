@@ -11,6 +11,7 @@
 mod builds;
 mod misspelt;
 mod reader;
+mod rewritten;
 mod sources;
 #[cfg(test)]
 mod tests;

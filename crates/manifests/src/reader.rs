@@ -158,7 +158,7 @@ impl Reader<'_> {
     }
 
     /// The path and the build options in `.regraft/` are inputs too.
-    fn as_configured(
+    pub(crate) fn as_configured(
         &self,
         at: &Revision,
         application: &Application,

@@ -1,5 +1,6 @@
 //! Messages between the engine and Git: snapshots in, commits out.
 
+use crate::finding::AppliedInputs;
 use crate::id::{ApplicationName, BranchName, RepositoryName};
 use crate::plan::Edit;
 use crate::source::{Commit, Revision, SourceTree, TreeId};
@@ -54,6 +55,14 @@ pub struct History {
     pub commits: Vec<Commit>,
     /// The files at `to`.
     pub tip: SourceTree,
+}
+
+impl History {
+    /// Whether it starts at these inputs, under their own commit or the one that a force push has put in its place.
+    #[must_use]
+    pub fn starts_at(&self, inputs: &AppliedInputs) -> bool {
+        inputs.revision == self.from || (!inputs.tree.0.is_empty() && inputs.tree == self.base.id)
+    }
 }
 
 /// Why an application's files are unavailable. Each text is an error chain without secrets.

@@ -54,6 +54,7 @@ pub mod references;
 pub mod release;
 mod released;
 pub mod report;
+pub mod same_files;
 pub mod selector;
 pub mod sight;
 pub mod signal;

@@ -15,6 +15,7 @@
 pub mod channel;
 mod error;
 mod escalation;
+mod freeze;
 mod hours;
 mod message;
 mod pace;

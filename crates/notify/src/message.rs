@@ -164,6 +164,7 @@ impl Words {
             headline: format!("Resolved: {}", about.title),
             why: match about.kind {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
+                Kind::HistoryRewritten => "Repairs in this repository are no longer paused.",
                 Kind::Incident => "This incident is no longer in regraft's records.",
                 _ => "regraft no longer sees this problem.",
             }

@@ -2,7 +2,7 @@
 
 use crate::message::Words;
 use crate::record::{Change, Record};
-use crate::{escalation, pages};
+use crate::{escalation, freeze, pages};
 use regraft_api::{Severity, is_blocked, severity};
 use regraft_model::config::Mode;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
@@ -59,7 +59,7 @@ pub struct About {
     pub title: String,
     /// Its application.
     pub application: Option<String>,
-    /// The other applications that its proposal changes. Their routes take it too.
+    /// The other applications that its proposal changes, or that it affects. Their routes take it too.
     #[serde(skip)]
     pub also_changes: Vec<String>,
     /// The namespace of the failing workload.
@@ -75,6 +75,8 @@ words! {
     pub enum Kind {
         /// An incident.
         Incident => "RegraftIncident",
+        /// Repairs are paused in a repository after a force push.
+        HistoryRewritten => "RegraftHistoryRewritten",
         /// Another cluster answers under a known name.
         ClusterChanged => "RegraftClusterChanged",
         /// A hook failed.
@@ -136,6 +138,7 @@ pub fn subjects(view: &View, known: &Known, now: Timestamp) -> Subjects {
         .filter_map(|it| escalation::of_dropped(view, it));
     let all = incidents
         .chain(dropped)
+        .chain(freeze::of_repositories(view))
         .chain(pages::of_targets(view, known, now));
     all.map(|it| (it.about.key.clone(), it)).collect()
 }

@@ -341,7 +341,7 @@ pub(crate) fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Re
         status
             .verified
             .as_ref()
-            .is_some_and(|verified| verified.revision == case.history.from)
+            .is_some_and(|verified| case.history.starts_at(verified))
     });
     let verified: Vec<_> = verified.map(|status| &status.verified_inputs).collect();
     for (workload, digest) in &states.base.inputs {

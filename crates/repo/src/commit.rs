@@ -9,13 +9,14 @@
 //! Errors: what the server refuses for good is [`CommitOutcome::Refused`], what it may take another time
 //! [`CommitOutcome::Declined`]. All others end as [`CommitOutcome::Failed`], which may be asked again.
 
-use crate::config::is_branch;
+use crate::config::{Identity, is_branch};
 use crate::connection::{Connection, Download, Heads};
 use crate::error::{Error, Failure, Operation};
 use crate::history::MAX_WALKED_COMMITS;
 use crate::message;
 use crate::push::{Kind, Order, Permit, Pushed};
 use crate::refusal;
+use crate::removal::is_as_written_by;
 use crate::repository::{Repository, revision};
 use crate::signature::Sealed;
 use crate::store;
@@ -79,7 +80,7 @@ impl Repository {
                 // A person signs the merge.
                 Sealed::Unacceptable(_) => commit,
             };
-            view.destination(request, &heads, tip, commit)
+            view.destination(request, &self.config().author, &heads, tip, commit)
         })
     }
 
@@ -264,6 +265,7 @@ impl View<'_> {
     fn destination(
         &self,
         request: &CommitRequest,
+        author: &Identity,
         heads: &Heads,
         tip: Oid,
         commit: Oid,
@@ -290,9 +292,14 @@ impl View<'_> {
         let there = self.commit(&revision(&found))?;
         let same = there.parent_ids().eq([tip])
             && there.tree_id() == self.commit(&revision(&commit))?.tree_id();
+        // After a force push, the parent of an untouched proposal is no longer behind the tip.
         let ours_alone = found == proposal
             && match there.parent_id(0) {
-                Ok(parent) => parent == tip || self.is_behind(parent, tip)?,
+                Ok(parent) => {
+                    parent == tip
+                        || is_as_written_by(&there, author)
+                        || self.is_behind(parent, tip)?
+                }
                 Err(_) => false,
             };
         Ok(match !same && ours_alone {

@@ -114,17 +114,20 @@ impl View<'_> {
             .find_commit(tip)
             .map_err(|error| self.damaged(&error))?;
         let message = String::from_utf8_lossy(commit.message_bytes());
-        let (wrote, put) = (commit.author(), commit.committer());
+        let put = commit.committer();
         let is_ours = message::carries_key(&message, &removal.key, &removal.installation)
-            && is_by(&wrote, author)
-            // Whoever amends or rebases a commit is its committer from then on.
-            && is_by(&put, author)
-            && wrote.when() == put.when();
+            && is_as_written_by(&commit, author);
         Ok((!is_ours).then(|| {
             let name = String::from_utf8_lossy(put.name_bytes()).into_owned();
             format!("{name} committed {} to it", revision(&tip).short())
         }))
     }
+}
+
+/// Whether a commit is as this author wrote it. Whoever amends or rebases a commit is its committer from then on.
+pub(crate) fn is_as_written_by(commit: &git2::Commit<'_>, author: &Identity) -> bool {
+    let (wrote, put) = (commit.author(), commit.committer());
+    is_by(&wrote, author) && is_by(&put, author) && wrote.when() == put.when()
 }
 
 fn is_by(signature: &Signature<'_>, author: &Identity) -> bool {

@@ -43,8 +43,12 @@ pub(crate) fn record_head(
             "that head is recorded",
         ));
     }
+    let mut rewritten_at = recorded.as_ref().and_then(|head| head.rewritten_at);
     let mut frozen = recorded.and_then(|head| head.frozen);
     if relation == HeadRelation::Rewritten {
+        if transaction.supports(Feature::Rewrites)? {
+            rewritten_at = Some(transaction.now);
+        }
         let was = previous.as_ref().map_or("", Revision::short);
         frozen = Some(format!(
             "{branch} moved from {was} to {}, which does not descend from it; `regraft resume --repository {repository}` \
@@ -67,6 +71,7 @@ pub(crate) fn record_head(
         recorded_at: transaction.now,
         fence: transaction.fence(),
         frozen,
+        rewritten_at,
         restored: false,
     };
     transaction.put(key, &head)?;

@@ -29,6 +29,9 @@ pub struct Head {
     pub fence: Fence,
     /// Why healing is frozen (history was rewritten), until a person resumes it.
     pub frozen: Option<String>,
+    /// When the history was last rewritten; since format 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rewritten_at: Option<Timestamp>,
     /// It came from a backup, and no poll has confirmed it yet. The clusters may run newer commits, so no member reads or
     /// applies it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

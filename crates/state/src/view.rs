@@ -356,6 +356,11 @@ pub fn lock(read: &dyn Read, incident: &IncidentId) -> Result<Option<Lock>, Read
     record(read, &table::incident(prefix::LOCKS, incident))
 }
 
+/// The head of a repository.
+pub fn head(read: &dyn Read, repository: &RepositoryName) -> Result<Option<Head>, ReadError> {
+    record(read, &table::head(repository))
+}
+
 /// An incident.
 pub fn incident(read: &dyn Read, id: &IncidentId) -> Result<Option<Incident>, ReadError> {
     record(read, &table::incident(prefix::INCIDENTS, id))

@@ -244,6 +244,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/scenarios::received",
     "node/scenarios::registry",
     "node/scenarios::review",
+    "node/scenarios::rewritten",
     "node/scenarios::rollout",
     "node/scenarios::secrets::secrets_reach",
     "node/scenarios::sources",

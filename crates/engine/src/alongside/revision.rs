@@ -10,6 +10,7 @@ use crate::fleet::Rendered;
 use crate::{Outbox, READ_RETRY_MS, REQUEST_TIMEOUT_MS};
 use regraft_alongside::{Phase, Place, Running};
 use regraft_model::deployer::Tool;
+use regraft_model::same_files::SameFiles;
 use regraft_model::{Application, Revision, Seconds, SourceTree, Timestamp};
 
 /// A deployer's revision is usually the head, or about to be. Only after this time is it built by itself.
@@ -209,6 +210,7 @@ pub(super) fn request_build(
         target: target.key.clone(),
         number,
         application: application.clone(),
+        same_files: SameFiles::of(&revision, target.reported()),
         revision,
     })));
     Some(number)

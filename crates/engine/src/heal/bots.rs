@@ -9,6 +9,7 @@ use regraft_model::details::Detail;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::incident::{OutcomeKind, Repair};
 use regraft_model::plan::Action;
+use regraft_model::same_files::SameFiles;
 use regraft_model::{
     Application, Incident, IncidentId, Outcome, Phase, Plan, Revision, Timestamp, TreeId,
 };
@@ -33,6 +34,7 @@ pub(super) struct AuthorSearch {
     plan: Plan,
     application: Application,
     from: Revision,
+    same_files: SameFiles,
     to: Revision,
     /// The application's files at `to`. The answer holds while they stay.
     tree: Option<TreeId>,
@@ -68,12 +70,15 @@ impl Healer {
             self.author_searches.remove(&plan.id);
         }
         if let Some(head) = undone_at.filter(|_| !is_repeated) {
+            let statuses = facts.state.statuses.values();
+            let statuses = statuses.filter(|status| status.key.application == plan.application);
             self.author_searches
                 .entry(plan.id.clone())
                 .or_insert_with(|| AuthorSearch {
                     plan: plan.clone(),
                     application: application.clone(),
                     from: repair.committed.clone(),
+                    same_files: SameFiles::of(repair.committed, statuses),
                     to: head.clone(),
                     tree,
                     requests: 0,
@@ -134,6 +139,7 @@ impl AuthorSearch {
             incident: self.plan.incident.clone(),
             repository: self.plan.repository.clone(),
             from: self.from.clone(),
+            same_files: Some(self.same_files.clone()),
             to: self.to.clone(),
             application: Box::new(self.application.clone()),
         });

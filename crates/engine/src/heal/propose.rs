@@ -36,6 +36,10 @@ impl Remediation {
         let supports_reviews =
             step.state.supports(Feature::Reviews) && !step.state.is_planted(Bug::MergeUnseen);
         match self.proposal_state(step, last_look, plan)? {
+            // A merge of the proposal would bring back the commits that a person has removed.
+            ProposalState::Mergeable if supports_reviews && step.is_rewritten_in_phase() => {
+                return Some(replan("the history of the branch was rewritten"));
+            }
             ProposalState::Mergeable => {}
             ProposalState::Merged(revision)
                 if supports_reviews && !self.is_drill_commit(&revision) =>

@@ -43,6 +43,7 @@ mod repairs;
 mod replacing;
 mod requests;
 mod restored;
+mod rewrites;
 mod rules;
 mod runbooks;
 mod scenarios;

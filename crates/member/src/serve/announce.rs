@@ -11,6 +11,7 @@
 
 use super::member::Member;
 use super::state;
+use crate::log::PAGE;
 use regraft_engine::Report;
 use regraft_model::finding::{SyncReason, SyncState, TargetStatus};
 use regraft_model::health::Health;
@@ -100,6 +101,8 @@ enum News {
     Incident(Box<Incident>),
     /// The history of a repository was rewritten.
     Frozen(RepositoryName, String),
+    /// A person has resumed repairs after that.
+    Thawed(RepositoryName),
     Problem(RepositoryName, Problem),
     MoreProblems(RepositoryName, usize),
     NoProblems(RepositoryName),
@@ -173,10 +176,12 @@ impl Logged {
             }
         }
         for (name, head) in &view.heads {
-            if self.frozen.insert(name.clone(), head.frozen.clone()) != Some(head.frozen.clone())
-                && let Some(why) = &head.frozen
-            {
-                news.push(News::Frozen(name.clone(), why.clone()));
+            let logged = self.frozen.insert(name.clone(), head.frozen.clone());
+            if logged.flatten() != head.frozen {
+                news.push(match &head.frozen {
+                    Some(why) => News::Frozen(name.clone(), why.clone()),
+                    None => News::Thawed(name.clone()),
+                });
             }
         }
         news
@@ -221,12 +226,16 @@ fn log_news(news: &News) {
     match news {
         News::Target(status) => log_target(status),
         News::Incident(incident) => log_incident(incident),
-        News::Frozen(repository, why) => tracing::warn!(
+        News::Frozen(repository, why) => tracing::error!(
+            target: PAGE,
             %repository,
             %why,
             next = format!("review the branch's history, then run `regraft resume --repository {repository}`"),
             "repairs are paused in this repository, because the history of its branch was rewritten"
         ),
+        News::Thawed(repository) => {
+            tracing::info!(%repository, "repairs are resumed in this repository");
+        }
         News::Problem(repository, problem) => {
             let (at, reason, next) = (&problem.location, &problem.reason, &problem.action);
             match problem.severity {

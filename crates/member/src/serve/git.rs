@@ -9,6 +9,7 @@ mod own_commits;
 mod read;
 mod release_changes;
 mod reload;
+mod replacements;
 mod replay;
 mod repositories;
 mod searches;
@@ -65,6 +66,7 @@ pub(super) struct Git {
     loaded: LastLoad,
     own_commits: Arc<own_commits::OwnCommits>,
     release_changes: Arc<release_changes::ReleaseChanges>,
+    replacements: Arc<replacements::Replacements>,
 }
 
 /// Present only if the repository has a forge.
@@ -143,6 +145,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         repository: talker.repository.clone(),
         builds: Arc::clone(&talker.builds),
         own_commits: Arc::default(),
+        replacements: Arc::default(),
         release_changes: Arc::default(),
         loaded: talker.loaded.clone(),
     };
@@ -396,10 +399,7 @@ impl Worker {
             },
             Work::Build(request) => Event::Built {
                 outcome: self
-                    .counted(GitOperation::Read, |worker| {
-                        worker.check_loaded(&request)?;
-                        worker.read(&request.revision, &request.application)
-                    })
+                    .counted(GitOperation::Read, |worker| worker.read_requested(&request))
                     .and_then(|files| {
                         read::whole(files).map_err(|error| error.message().to_owned())
                     })
@@ -409,11 +409,12 @@ impl Worker {
             Work::History {
                 incident,
                 from,
+                same_files,
                 to,
                 application,
             } => Event::HistoryRead {
                 incident,
-                outcome: self.history(&from, &to, &application),
+                outcome: self.history(&from, same_files.as_ref(), &to, &application),
                 from,
                 to,
             },

@@ -5,14 +5,16 @@ use super::member::Member;
 use regraft_api::{CommitDocument, Releases};
 use regraft_model::history::Release;
 use regraft_model::{Application, ApplicationName, ClusterName, Revision, TargetKey};
-use regraft_state::history;
+use regraft_state::record::Head;
 use regraft_state::store::ReadError;
+use regraft_state::{history, view};
 use std::collections::BTreeSet;
 
 /// An application with the clone that holds its commits.
 pub(super) struct Commits {
     pub(super) application: Application,
     pub(super) git: Git,
+    head: Option<Head>,
 }
 
 pub(super) fn read(
@@ -39,8 +41,12 @@ impl Commits {
     /// None if this member does not read the application's repository.
     pub(super) async fn of(member: &Member, name: &ApplicationName) -> Option<Self> {
         let application = member.engine.applications(vec![name.clone()]).await.pop()?;
+        let head = member
+            .replica
+            .read(|read| view::head(read, &application.repository));
         Some(Self {
             git: member.git.get(&application.repository)?,
+            head: head.ok().and_then(Result::ok).flatten(),
             application,
         })
     }
@@ -72,13 +78,16 @@ impl Commits {
 
     /// Adds the commits of releases, the newest first. Returns the first error, after it has tried all.
     pub(super) async fn explain(&self, releases: &mut Releases) -> Result<(), String> {
+        let mut outcome = Ok(());
+        for own in releases.clusters.values_mut() {
+            outcome = outcome.and(self.follow_rewrites(own).await);
+        }
         let all = releases
             .clusters
             .values()
             .flatten()
             .filter(|release| release.repository == self.application.repository);
         let all = BTreeSet::from_iter(all.map(|release| (release.at, release.credited().clone())));
-        let mut outcome = Ok(());
         for (_, revision) in all.into_iter().rev() {
             let found = self.git.own_commit(&self.application, &revision).await;
             outcome = outcome.and(found.map(|commit| {
@@ -88,5 +97,39 @@ impl Commits {
             }));
         }
         outcome
+    }
+
+    /// Gives the releases of one cluster the commits that have their files since a force push, so that their verdicts follow.
+    /// A release that no commit has any more keeps its old one.
+    async fn follow_rewrites(&self, newest_first: &mut [Release]) -> Result<(), String> {
+        let Some(head) = self
+            .head
+            .as_ref()
+            .filter(|head| head.rewritten_at.is_some())
+        else {
+            return Ok(());
+        };
+        // A revert has the files of an earlier release, so each search starts at the release after it.
+        let mut start = head.revision.clone();
+        for release in newest_first {
+            if release.repository != self.application.repository {
+                continue;
+            }
+            let recorded = (release.revision.clone(), Some(release.tree.clone()));
+            let found = self
+                .git
+                .on_branch(&self.application, recorded, &head.revision, &start);
+            let Some(revision) = found.await? else {
+                continue;
+            };
+            if revision != release.revision
+                && let Some(blame) = &mut release.blame
+            {
+                blame.commit = None;
+            }
+            start.clone_from(&revision);
+            release.revision = revision;
+        }
+        Ok(())
     }
 }

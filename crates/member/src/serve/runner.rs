@@ -61,6 +61,7 @@ impl Runner {
                 incident,
                 repository,
                 from,
+                same_files,
                 to,
                 application,
             } => self.ask(
@@ -68,6 +69,7 @@ impl Runner {
                 Work::History {
                     incident,
                     from,
+                    same_files,
                     to,
                     application,
                 },

@@ -20,6 +20,7 @@ mod received;
 mod reconcile;
 mod registry;
 mod review;
+mod rewritten;
 mod rollout;
 mod secrets;
 mod sources;

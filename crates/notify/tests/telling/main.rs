@@ -9,6 +9,7 @@
 mod channels;
 mod crashes;
 mod ending;
+mod freeze;
 mod planning;
 mod servers;
 mod timing;

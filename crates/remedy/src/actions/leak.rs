@@ -131,7 +131,7 @@ fn plan(
     let statuses = clusters(case).map(|cluster| status(case, cluster));
     let before = before_leak(case.now, statuses)
         .ok_or("the leak does not show in every cluster that runs the newest version")?;
-    if before.verified.revision != case.history.from {
+    if !case.history.starts_at(&before.verified) {
         return Err("the previous version is too far back in the Git history".to_owned());
     }
     let history = case.without_adjustments();

@@ -407,6 +407,20 @@ fn a_proposal_gets_its_branch_and_follows_the_head_it_is_planned_on() {
 }
 
 #[test]
+fn a_proposal_moves_onto_a_rewritten_history() {
+    let world = World::new();
+    let (good, bad) = broken(&world);
+    let mut repository = world.repository();
+    let request = proposal(&world, &bad, &good);
+    committed(repository.commit(&request, AT, &always()));
+    world.git(&["commit", "-q", "--amend", "-m", "Reworded"]);
+    let tip = world.commit("More");
+    committed(repository.commit(&proposal(&world, &tip, &good), AT, &always()));
+    let parent = world.there(&["rev-parse", &format!("{}~1", request.push_to)]);
+    assert_eq!(parent, tip.0);
+}
+
+#[test]
 fn a_persons_commits_on_a_proposal_are_left_alone() {
     let world = World::new();
     let (good, bad) = broken(&world);

@@ -400,6 +400,7 @@ fn build_request(target: Target<'_>, number: u64, context: ChartContext) -> Opti
         number,
         application,
         revision,
+        same_files: Default::default(),
     })))
 }
 

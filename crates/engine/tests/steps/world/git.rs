@@ -6,6 +6,7 @@ use regraft_model::git::{
     CommitOutcome, CommitRequest, History, HistoryError, PLAN_TRAILER, Relation, Snapshot,
 };
 use regraft_model::plan::assemble;
+use regraft_model::same_files::SameFiles;
 use regraft_model::source::{BlobId, FileMode};
 use regraft_model::{
     Application, ApplicationName, Revision, SourceFile, SourceTree, Timestamp, TreeId,
@@ -30,6 +31,8 @@ pub(crate) struct Git {
     pub(crate) loses_histories: bool,
     /// Whether no revision descends from another any more.
     pub(crate) is_rewritten: bool,
+    /// The commits that force pushes have removed. The member's clone is new, and has none of them.
+    pub(crate) removed: BTreeSet<Revision>,
     /// The applications whose builds never end.
     pub(crate) unbuilt: BTreeSet<ApplicationName>,
     /// The tracked branch, oldest first.
@@ -76,7 +79,7 @@ pub(crate) struct Commit {
 impl Git {
     /// Adds a commit that changes the files of the tip.
     pub(crate) fn commit(&mut self, message: &str, change: impl FnOnce(&mut Files)) -> &mut Commit {
-        let number = self.commits.len();
+        let number = self.commits.len() + self.removed.len();
         let tip = self.commits.last();
         let mut files = tip.map(|tip| tip.files.clone()).unwrap_or_default();
         change(&mut files);
@@ -88,7 +91,28 @@ impl Git {
             committer: PERSON,
             tree_id: None,
         });
-        &mut self.commits[number]
+        self.commits.last_mut().unwrap()
+    }
+
+    /// Rewrites the history. Every commit gets another id, and `change` may drop or edit commits first.
+    pub(crate) fn rewrite(&mut self, change: impl FnOnce(&mut Vec<Commit>)) {
+        let old = self.commits.iter().map(|commit| commit.revision.clone());
+        self.removed.extend(old);
+        change(&mut self.commits);
+        for (position, commit) in self.commits.iter_mut().enumerate() {
+            commit.revision = revision(self.removed.len() + position);
+        }
+    }
+
+    /// The start of a history: `from`, or the commit that has its files since a force push.
+    fn start(&self, from: &Revision, files: Option<&SameFiles>, folder: &str) -> Revision {
+        let Some(files) = files.filter(|_| self.removed.contains(from)) else {
+            return from.clone();
+        };
+        let commits = self.commits.iter().rev();
+        let states =
+            commits.map(|commit| Ok::<_, ()>((commit.revision.clone(), commit.tree(folder).id)));
+        files.find(states).unwrap().unwrap_or_else(|| from.clone())
     }
 
     pub(crate) fn tip(&self) -> &Commit {
@@ -133,7 +157,7 @@ impl Git {
         folder: &str,
         now: Timestamp,
     ) -> Result<History, HistoryError> {
-        if self.is_rewritten {
+        if self.is_rewritten || self.removed.contains(from) {
             return Err(HistoryError::Rewritten);
         }
         let span = self.position(from).zip(self.position(to));
@@ -193,6 +217,7 @@ impl Git {
             Effect::History {
                 incident,
                 from,
+                same_files,
                 to,
                 application,
                 ..
@@ -201,7 +226,12 @@ impl Git {
                 from: from.clone(),
                 to: to.clone(),
                 outcome: self
-                    .history(from, to, &application.path, now)
+                    .history(
+                        &self.start(from, same_files.as_ref(), &application.path),
+                        to,
+                        &application.path,
+                        now,
+                    )
                     .map(|history| self.with_bot_files(history, application)),
             }),
             Effect::Commit {
@@ -238,9 +268,11 @@ impl Git {
 
     pub(super) fn fetched(&self, known: Option<&Revision>) -> Event {
         let tip = &self.tip().revision;
-        let relation = |known| {
+        let relation = |known: &Revision| {
             if known == tip {
                 Relation::Same
+            } else if self.removed.contains(known) {
+                Relation::Rewritten
             } else {
                 Relation::Descends
             }

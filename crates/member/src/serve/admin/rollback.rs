@@ -9,6 +9,7 @@ use crate::serve::rights::Rights;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use regraft_api::{CommitDocument, HASH_CHARS_MIN, RollbackDocument};
 use regraft_model::plan::{Answer, Plan};
+use regraft_model::same_files::SameFiles;
 use regraft_model::{Application, ApplicationName, Phase, Revision, TargetKey};
 use regraft_remedy::Decided;
 use regraft_state::command::{Command, RollbackRequest};
@@ -237,6 +238,7 @@ async fn prepare_here(
         )
     };
     let named = Some(Revision(to.trim().to_lowercase())).filter(|to| !to.0.is_empty());
+    let is_default = named.is_none();
     let (mut request, mut record) = member
         .engine
         .rollback(name.clone(), named)
@@ -246,18 +248,24 @@ async fn prepare_here(
     let git = git.ok_or_else(|| {
         cannot("this member has no access to the application's repository".to_owned())
     })?;
-    let to = git
+    let mut to = git
         .resolve(request.to.0.clone(), request.head.clone())
-        .await
-        .map_err(|why| {
-            Refusal::not_found(
-                why,
-                format!(
-                    "specify a commit of the branch {}, as `git log` shows it",
-                    request.branch
-                ),
-            )
-        })?;
+        .await;
+    if to.is_err()
+        && is_default
+        && let Some(same) = replacement(member, &request).await
+    {
+        to = git.resolve(same.0, request.head.clone()).await;
+    }
+    let to = to.map_err(|why| {
+        Refusal::not_found(
+            why,
+            format!(
+                "specify a commit of the branch {}, as `git log` shows it",
+                request.branch
+            ),
+        )
+    })?;
     (request.to, record.from) = (to.revision.clone(), to.revision.clone());
     let decided = git
         .replay(Arc::new(record), replay::turn().await.map_err(cannot)?)
@@ -293,6 +301,22 @@ async fn prepare_here(
         incident: None,
     };
     Ok(Prepared { preview, request })
+}
+
+/// The commit with the files of the last healthy revision, if a force push has removed that one.
+async fn replacement(member: &Member, request: &RollbackRequest) -> Option<Revision> {
+    let commits = Commits::of(member, &request.application).await?;
+    let inputs = {
+        let view = crate::serve::state::view(&member.replica).ok()?;
+        let statuses = view.statuses.values();
+        let own = statuses.filter(|status| status.key.application == request.application);
+        SameFiles::of(&request.to, own).inputs
+    };
+    let recorded = (request.to.clone(), inputs);
+    let found = commits
+        .git
+        .on_branch(&commits.application, recorded, &request.head, &request.head);
+    found.await.ok()?
 }
 
 fn warnings(plan: &Plan) -> Vec<String> {

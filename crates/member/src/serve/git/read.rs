@@ -2,10 +2,12 @@
 
 use super::Worker;
 use crate::serve::metrics::{GitOperation, GitResult};
+use regraft_engine::BuildRequest;
 use regraft_manifests::{Reader, is_unfinished};
 use regraft_model::config::Application;
-use regraft_model::git::{History, HistoryError, ReadError};
+use regraft_model::git::{History, HistoryError, ReadError, Relation};
 use regraft_model::problem::Severity;
+use regraft_model::same_files::SameFiles;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::FETCHING;
 use regraft_model::text::{SubjectError, without_repeats};
@@ -88,27 +90,43 @@ impl Worker {
         Ok((id, tree))
     }
 
-    /// Another tool may run a commit that the loaded head lacks. No history would show it, so it cannot be judged yet.
-    pub(super) fn check_loaded(&self, request: &regraft_engine::BuildRequest) -> Result<(), Error> {
-        let head = self
-            .heads
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .0
-            .first()
-            .cloned();
-        match head.filter(|_| request.application.deployer.is_some()) {
-            Some(head)
-                if self.repository.relation(&request.revision, &head)?
-                    == regraft_model::git::Relation::Rewritten =>
-            {
-                Err(Error::RevisionMissing {
-                    repository: self.name.clone(),
-                    revision: request.revision.clone(),
-                })
-            }
-            _ => Ok(()),
+    /// Another tool may run a commit that the loaded head lacks. No history would show it, so it cannot be judged yet, unless
+    /// a force push has only replaced it with one that has the same files.
+    pub(super) fn read_requested(
+        &mut self,
+        request: &BuildRequest,
+    ) -> Result<(TreeId, SourceTree), Error> {
+        let BuildRequest {
+            revision,
+            application,
+            same_files,
+            ..
+        } = request;
+        let heads = self.heads.lock().unwrap_or_else(PoisonError::into_inner);
+        let head = heads.0.first().cloned();
+        drop(heads);
+        let Some(head) = head.filter(|_| application.deployer.is_some()) else {
+            return self.read(revision, application);
+        };
+        if self.repository.relation(revision, &head)? != Relation::Rewritten {
+            return self.read(revision, application);
         }
+        // A commit whose inputs no status has may just be newer than the head.
+        let replacement = if same_files.inputs.is_some() {
+            let found = self
+                .reader()
+                .replacement((revision, same_files), &head, application);
+            found.map_err(|problem| Error::Request { problem })?
+        } else {
+            None
+        };
+        let replacement = replacement.ok_or_else(|| Error::RevisionMissing {
+            repository: self.name.clone(),
+            revision: revision.clone(),
+        })?;
+        let (id, mut tree) = self.read(&replacement, application)?;
+        tree.revision.clone_from(revision);
+        Ok((id, tree))
     }
 
     /// The commit that changed an application's files, if a poll brought several. None means that the head stands for it.
@@ -132,12 +150,18 @@ impl Worker {
     pub(super) fn history(
         &mut self,
         from: &Revision,
+        same_files: Option<&SameFiles>,
         to: &Revision,
         application: &Application,
     ) -> Result<History, HistoryError> {
         let fetched = self.ensure(to);
         let fetched = fetched.map_err(|error| HistoryError::Unreadable(failure::chain(&error)));
-        let history = fetched.and_then(|()| self.reader().history(from, to, application));
+        let history = fetched.and_then(|()| match same_files {
+            Some(files) => self
+                .reader()
+                .history_of_same_files((from, files), to, application),
+            None => self.reader().history(from, to, application),
+        });
         self.metrics
             .git(&self.name, GitOperation::History, GitResult::from(&history));
         history

@@ -51,7 +51,7 @@ impl Worker {
     }
 
     fn decide_again(&mut self, record: &Record) -> Result<Decided, String> {
-        let history = self.history(&record.from, &record.to, &record.application);
+        let history = self.history(&record.from, None, &record.to, &record.application);
         let history = history.map_err(|error| match error {
             HistoryError::Unreadable(why) => why,
             HistoryError::Rewritten => format!("Git no longer has {}", record.from.short()),

@@ -5,6 +5,7 @@ use regraft_model::config::Application;
 use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, RemovalOutcome};
 use regraft_model::id::{ApplicationName, Fence, IncidentId, RepositoryName};
 use regraft_model::plan::Edit;
+use regraft_model::same_files::SameFiles;
 use regraft_model::source::{Commit, Revision, SourceTree};
 use regraft_remedy::TrialRequest;
 use tokio::sync::oneshot;
@@ -27,6 +28,7 @@ pub(in crate::serve) enum Work {
     History {
         incident: IncidentId,
         from: Revision,
+        same_files: Option<SameFiles>,
         to: Revision,
         application: Box<Application>,
     },
