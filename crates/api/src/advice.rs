@@ -1,7 +1,7 @@
 //! The next step after an incident has ended.
 
 use regraft_model::diagnosis::Cause;
-use regraft_model::incident::Incident;
+use regraft_model::incident::{Class, Incident};
 use regraft_model::plan::{Action, Guard};
 use regraft_model::workload::Pods;
 use regraft_model::{Remedy, SignalClass};
@@ -82,6 +82,12 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
         return "configure the bot to skip this version. regraft will not revert it again."
             .to_owned();
     }
+    if matches!(incident.class, Class::Failure(_)) && incident.ended_for(Guard::Veto.as_str()) {
+        return format!(
+            "regraft does not repeat this revert by itself. {}",
+            way_back(incident)
+        );
+    }
     let cause = incident.diagnosis.as_ref().map(|it| it.cause);
     if cause == Some(Cause::Change)
         && incident.committed.is_none()
@@ -101,6 +107,25 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
             Some(_) => "find out why the repair in Git has not taken effect",
             None => "read the evidence and commit a fix",
         })
+    )
+}
+
+/// After a veto, while the service is still failing.
+pub(crate) fn vetoed(incident: &Incident) -> String {
+    let action = incident.plan.as_ref().map(|plan| &plan.action);
+    if incident.committed.is_some() && matches!(action, Some(Action::Rollback(_))) {
+        return format!(
+            "the service is still failing, and regraft will not retry. {}",
+            way_back(incident)
+        );
+    }
+    "the service is still failing. Push your own fix; regraft will not retry.".to_owned()
+}
+
+fn way_back(incident: &Incident) -> String {
+    format!(
+        "Commit a fix, or roll back with `regraft rollback {}`.",
+        incident.application
     )
 }
 

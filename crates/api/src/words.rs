@@ -184,11 +184,10 @@ fn after_end(document: &IncidentDocument) -> String {
         if incident.may_be_pushing() {
             return format!("watch the branch. {}", advice::late_push(incident));
         }
-        let next = match document.unresolved {
-            Some(_) => "the service is still failing. Push your own fix; regraft will not retry.",
-            None => "nothing. regraft will not repeat this repair.",
+        return match document.unresolved {
+            Some(_) => advice::vetoed(incident),
+            None => "nothing. regraft will not repeat this repair.".to_owned(),
         };
-        return next.to_owned();
     }
     match (outcome, document.unresolved, open) {
         _ if incident.is_retried() => {

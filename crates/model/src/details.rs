@@ -4,8 +4,9 @@
 //! only its messages until it ends, and only this module reads these facts from them.
 
 use crate::finding::Finding;
-use crate::id::{BranchName, ClusterName, PlanId};
-use crate::incident::{Incident, Outcome};
+use crate::id::{BranchName, ClusterName, IncidentId, PlanId};
+use crate::incident::{Class, Incident, Outcome};
+use crate::plan::Action;
 use crate::signal::Signal;
 use crate::time::Timestamp;
 use crate::timeline::StepReason;
@@ -34,6 +35,9 @@ pub struct Details {
     /// When each cluster but the first joined it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub joined: BTreeMap<ClusterName, Timestamp>,
+    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed_again_in: Option<IncidentId>,
 }
 
 /// One fact, which the executor sends with the transition whose message names it.
@@ -58,6 +62,28 @@ impl Incident {
                 Some(details) => details.end_reason.as_deref() == Some(reason),
                 None => Outcome::message_has_reason(&outcome.message, reason),
             })
+    }
+
+    /// The newest of these incidents that has committed the revert of the release that fails in this one.
+    pub fn earlier_revert<'a>(&self, all: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
+        if !matches!(self.class, Class::Failure(_)) {
+            return None;
+        }
+        let has_reverted = |earlier: &&Self| {
+            let action = earlier.plan.as_ref().map(|plan| &plan.action);
+            let (Some(Action::Rollback(rollback)), Some(_)) = (action, &earlier.committed) else {
+                return false;
+            };
+            let has_same_inputs = self.targets.values().flatten().any(|finding| {
+                let workload = finding.symptom.workload.to_string();
+                rollback.suspect_inputs.get(&workload) == Some(&finding.inputs)
+            });
+            earlier.id != self.id
+                && earlier.application == self.application
+                && (has_same_inputs || earlier.suspect_tree == self.suspect_tree)
+        };
+        let reverts = all.into_iter().filter(has_reverted);
+        reverts.max_by_key(|earlier| earlier.committed_at)
     }
 
     /// Whether its newest silence is one of this Alertmanager.

@@ -13,6 +13,14 @@ use serde_json::Value;
 #[must_use]
 pub fn grade(incident: &Incident) -> Option<Hindsight> {
     let outcome = incident.outcome.as_ref()?;
+    let details = incident.details.as_ref();
+    let failed_again_in = details.and_then(|details| details.failed_again_in.as_ref());
+    if let (Some(later), OutcomeKind::Verified | OutcomeKind::Vetoed) =
+        (failed_again_in, outcome.kind)
+    {
+        let message = format!("the reverted release came back, and failed again in {later}");
+        return Some(judged(Grade::Right, &message));
+    }
     let hindsight = match (&incident.committed, outcome.kind) {
         _ if has_veto(incident) => judged(Grade::Wrong, "a person vetoed it"),
         (Some(_), _) if is_verified(incident) => judged(Grade::Right, "regraft verified it"),

@@ -76,7 +76,10 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
                 Some(_) => passed(Guard::PartialFailure, "memory leaks in every cluster"),
                 None => partial::partial_failure(case, states, revert),
             },
-            veto::of_revert(case, states, revert, action.bot_release()),
+            veto::with_way_back(
+                case,
+                veto::of_revert(case, states, revert, action.bot_release()),
+            ),
             preconditions::ineffective(case),
         ],
         None => {

@@ -10,9 +10,9 @@ use crate::case::Case;
 use crate::edit::{adjustment_identity, blob_at, fingerprint, identity, is_undone, kept_identity};
 use crate::history::{InputHistory, digests, find_object, inputs};
 use crate::ladder::left_standing;
-use crate::message::{ACTION_TRAILER, PLAN_TRAILER, veto_duration};
+use crate::message::{ACTION_TRAILER, PLAN_TRAILER, in_words, veto_duration};
 use crate::revert::Revert;
-use regraft_model::plan::{Action, Adjustment, BotRelease, Purpose, Scale};
+use regraft_model::plan::{Action, Adjustment, Answer, BotRelease, Purpose, Scale};
 use regraft_model::{
     ApplicationName, Commit, Edit, Guard, GuardResult, Incident, IncidentId, Seconds, SignalClass,
     Timestamp,
@@ -105,6 +105,27 @@ pub(super) fn of_revert(
             None => passed(Guard::Veto, "nobody has reverted or vetoed this repair"),
         },
     }
+}
+
+/// Adds to a refusal that the release has failed before, and how the person on call can go back in spite of the veto.
+pub(super) fn with_way_back(case: &Case<'_>, mut result: GuardResult) -> GuardResult {
+    let incident = case.incident;
+    let earlier = incident.earlier_revert(case.incidents.iter().copied());
+    let Some(earlier) = earlier.filter(|_| result.answer == Answer::Refused) else {
+        return result;
+    };
+    let changes = earlier.plan.iter().flat_map(|plan| &plan.undoes().versions);
+    let versions: Vec<String> = changes.map(|change| change.to.to_string()).collect();
+    let release = if versions.is_empty() {
+        "the release".to_owned()
+    } else {
+        format!("the release of {}", in_words(&versions))
+    };
+    result.message = format!(
+        "{release}, which regraft reverted in {}, fails again with {}; {}; to roll back anyway, run `regraft rollback {}`",
+        earlier.id, incident.class, result.message, incident.application
+    );
+    result
 }
 
 /// The commits that made the workloads fail as now (true), or ended that (false), oldest first.

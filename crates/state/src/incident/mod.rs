@@ -8,6 +8,7 @@
 //! Errors: a rejection names the conflicting phase or fence.
 
 mod ladder;
+mod released_again;
 mod requests;
 
 pub(crate) use requests::{acknowledge, request_rollback, retry};
@@ -248,6 +249,7 @@ fn apply_transition(
             rejected,
         } => {
             note_decision(incident, guards, rejected);
+            released_again::note(transaction, incident)?;
             return end(transaction, incident, outcome, message, closed);
         }
         Transition::Wait {
