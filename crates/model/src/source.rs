@@ -228,6 +228,8 @@ pub struct Commit {
     pub author: String,
     /// `Name <mail>` of the committer.
     pub committer: String,
+    /// `Name <mail>` of the author who began the branch that it merges; only in a history.
+    pub branch_author: Option<String>,
     /// When it was committed, by the committer's clock: shown to people, never used to decide.
     pub committed_at: Timestamp,
     /// The whole message.

@@ -217,6 +217,7 @@ mod tests {
             parent: None,
             author: String::new(),
             committer: String::new(),
+            branch_author: None,
             committed_at: Default::default(),
             message: message.to_owned(),
             trailers: Vec::new(),

@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::links::Links;
 use crate::message;
 use crate::view::{MAX_DEPTH, View, normal};
-use git2::Oid;
+use git2::{Oid, Sort};
 use regraft_model::git::{History, HistoryError};
 use regraft_model::{Commit, Revision, SourceTree, Timestamp};
 
@@ -13,6 +13,9 @@ pub(crate) const MAX_WALKED_COMMITS: usize = 10_000;
 
 /// Commits searched for the last change of an application. Each application that a poll changed asks.
 const MAX_SEARCHED_COMMITS: usize = 100;
+
+/// Commits of a merged branch that are searched for its first. A longer branch is no single author's update.
+const MAX_BRANCH_COMMITS: usize = 50;
 
 /// Bytes of all files of all commits of one history.
 pub(crate) const MAX_HISTORY_BYTES: usize = 32 * 1024 * 1024;
@@ -43,7 +46,7 @@ impl View<'_> {
         let tip = files(&newest)?;
         let mut commits = Vec::with_capacity(changed.len());
         for (commit, parent) in changed.into_iter().rev() {
-            commits.push(told(&commit, Some(parent), files(&commit)?));
+            commits.push(self.in_history(&commit, parent, files(&commit)?)?);
         }
         Ok(History {
             from: from.clone(),
@@ -52,6 +55,42 @@ impl View<'_> {
             commits,
             tip,
         })
+    }
+
+    /// A commit with the author of the branch that it merges. `parent` is the commit before it on the line.
+    fn in_history(
+        &self,
+        commit: &git2::Commit<'_>,
+        parent: Oid,
+        tree: SourceTree,
+    ) -> Result<Commit, HistoryError> {
+        let branch_author = self.branch_author(commit, parent);
+        Ok(Commit {
+            branch_author: branch_author.map_err(|error| self.damaged(&error).into_history())?,
+            ..told(commit, Some(parent), tree)
+        })
+    }
+
+    fn branch_author(
+        &self,
+        merge: &git2::Commit<'_>,
+        parent: Oid,
+    ) -> Result<Option<String>, git2::Error> {
+        if merge.parent_count() < 2 {
+            return Ok(None);
+        }
+        let mut walk = self.git.revwalk()?;
+        walk.set_sorting(Sort::TOPOLOGICAL)?;
+        walk.push(merge.id())?;
+        walk.hide(parent)?;
+        let merged: Vec<Oid> = walk
+            .take(MAX_BRANCH_COMMITS + 1)
+            .collect::<Result<_, _>>()?;
+        let Some(first) = merged.last().filter(|_| merged.len() <= MAX_BRANCH_COMMITS) else {
+            return Ok(None);
+        };
+        let first = self.git.find_commit(*first)?;
+        Ok(Some(identity(&first.author())))
     }
 
     fn ends(
@@ -87,7 +126,7 @@ impl View<'_> {
             let parent = self.parent_towards(&current, oldest.id());
             let parent = parent.map_err(Error::into_history)?;
             let parent = parent.ok_or(HistoryError::Rewritten)?;
-            commits.push(told(&current, Some(parent.id()), SourceTree::default()));
+            commits.push(self.in_history(&current, parent.id(), SourceTree::default())?);
             current = parent;
         }
         commits.reverse();
@@ -227,18 +266,21 @@ impl View<'_> {
 
 fn told(commit: &git2::Commit<'_>, parent: Option<Oid>, tree: SourceTree) -> Commit {
     let message = String::from_utf8_lossy(commit.message_bytes()).into_owned();
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let identity = |who: git2::Signature<'_>| {
-        format!("{} <{}>", text(who.name_bytes()), text(who.email_bytes()))
-    };
     Commit {
         revision: Revision(commit.id().to_string()),
         parent: parent.map(|id| Revision(id.to_string())),
-        author: identity(commit.author()),
-        committer: identity(commit.committer()),
+        author: identity(&commit.author()),
+        committer: identity(&commit.committer()),
+        branch_author: None,
         committed_at: Timestamp(commit.time().seconds().saturating_mul(1000)),
         trailers: message::trailers(&message),
         message,
         tree,
     }
+}
+
+fn identity(signature: &git2::Signature<'_>) -> String {
+    let name = String::from_utf8_lossy(signature.name_bytes());
+    let mail = String::from_utf8_lossy(signature.email_bytes());
+    format!("{name} <{mail}>")
 }

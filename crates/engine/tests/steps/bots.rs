@@ -201,6 +201,62 @@ fn renovate_gets_a_last_rule_in_json_and_json5() {
     );
 }
 
+/// A person merges a branch with version 1.1, which crashes. Returns Renovate's configuration after regraft has answered.
+fn merge_and_fail(
+    shop: &mut Services,
+    (author, branch_author, message): (&'static str, Option<&'static str>, &str),
+) -> String {
+    let commit = shop.git.commit(message, |files| {
+        files.insert(WEB.to_owned(), web("1.1"));
+    });
+    (commit.author, commit.branch_author) = (author, branch_author);
+    shop.send(Event::Pushed(REPOSITORY.into()));
+    shop.wait(2);
+    let answers = |world: &World| world.git.requests.len() + world.pages.len();
+    let known = answers(shop);
+    shop.crash("web", "panic");
+    shop.until(|world| answers(world) > known);
+    shop.wait(2);
+    shop.git.tip().files["renovate.json"].clone()
+}
+
+#[test]
+fn renovates_branch_gets_its_rule_however_a_person_merges_it() {
+    let squashed =
+        format!("Squashed commit of the following:\n\ncommit 1a2b3c4\nAuthor: {RENOVATE}\n");
+    let co_authored = format!("Update web\n\nCo-authored-by: {RENOVATE}");
+    for (merge, is_skipped) in [
+        ((PERSON, Some(RENOVATE), "Merge pull request #31"), true),
+        // A rebase, or the squash of a Git host, keeps the author.
+        ((RENOVATE, None, "Update web"), true),
+        ((PERSON, None, squashed.as_str()), true),
+        ((PERSON, None, co_authored.as_str()), true),
+        ((PERSON, Some(PERSON), "Merge pull request #31"), false),
+        (
+            (PERSON, Some("formatter[bot] <1@example.com>"), "Merge"),
+            false,
+        ),
+    ] {
+        let mut shop = shop(&[("renovate.json", "{}")]);
+        let rules = merge_and_fail(&mut shop, merge);
+        assert_eq!(shop.file("web"), web("1.0"), "{merge:?}");
+        assert_eq!(rules.contains("/^1[.]1$/"), is_skipped, "{merge:?}");
+        let plan = shop.newest_incident().plan.unwrap();
+        assert_eq!(plan.action.bot_release().is_some(), is_skipped, "{merge:?}");
+    }
+}
+
+#[test]
+fn a_person_who_merges_renovates_version_again_vetoes_its_revert() {
+    let mut shop = shop(&[("renovate.json", "{}")]);
+    let merge = (PERSON, Some(RENOVATE), "Merge pull request #31");
+    merge_and_fail(&mut shop, merge);
+    recover(&mut shop);
+    merge_and_fail(&mut shop, merge);
+    assert_eq!((shop.view().vetoes.len(), shop.git.requests.len()), (1, 1));
+    assert_contains(&shop.pages[0].1, "run `regraft rollback web`");
+}
+
 #[test]
 fn renovate_is_told_to_skip_a_chart() {
     let mut shop = shop(&[("renovate.json", "{}")]);

@@ -173,6 +173,30 @@ fn a_policy_holds_a_bad_version_until_a_person_clears_it() {
 }
 
 #[test]
+fn a_policy_holds_a_bad_version_in_a_workload_that_has_a_decrypted_value() {
+    let file = |name: &'static str, tag: u32| {
+        let marked = format!("{{name: {name}, annotations: {{regraft.dev/confidential: salt}}}}");
+        let text = deployment(name, &format!("acme/web:{tag}"), "");
+        (name, text.replace(&format!("{{name: {name}}}"), &marked))
+    };
+    let files = [file("staging", 1), file("production", 1)];
+    let mut world = Services::with("auto", ", holdBadVersions: true", &files);
+    world.push(&[file("staging", 2)]);
+    world.crash("staging", "panic");
+    world.until(|world| releases(world, "staging").len() == 3);
+    world.settle("staging");
+    world.until(|world| !marks(world).is_empty());
+    assert_eq!(verdicts(&world, "staging")[0], "web 1 → 2: Bad");
+    world.push(&[file("production", 2)]);
+    world.wait(5);
+    let key = TargetKey::new(&"production".into(), &"eu".into());
+    assert_contains(
+        &world.view().statuses[&key].sync.message,
+        "web 2 failed in this fleet",
+    );
+}
+
+#[test]
 fn a_second_try_arrives_where_the_version_failed_and_nowhere_else() {
     let mut world = promoted_after_revert(", holdBadVersions: true");
     world.push(&[("staging", deployment("staging", "acme/web:2", ""))]);

@@ -24,6 +24,10 @@ const KNOWN: [&str; 13] = [
     "renovate@whitesourcesoftware.com",
     "dependabot",
 ];
+/// Words in the names of the bots that update versions.
+const UPDATER_WORDS: [&str; 4] = ["renovate", "dependabot", "flux", "image-updater"];
+/// `git merge --squash` lists the commits below this line, each with its author.
+const SQUASHED: &str = "Squashed commit of the following:";
 /// How the subject of a commit with rendered manifests begins.
 const RENDERING_VERBS: [&str; 6] = [
     "render",
@@ -48,29 +52,68 @@ const GITHUB: &str = "GitHub <noreply@github.com>";
 
 /// Whether a bot made a commit by itself. A cherry-pick keeps the bot as its author, and a bot reverts only if a person asks.
 pub(crate) fn is_by_bot(commit: &Commit, policy: &Policy) -> bool {
-    let is_bot = |identity: &str| {
-        let (name, mail) = name_and_mail(identity);
-        let mut known = KNOWN
-            .into_iter()
-            .chain(policy.bots.iter().map(String::as_str));
-        name.ends_with("[bot]")
-            || known.any(|bot| {
-                !bot.is_empty()
-                    && (bot.eq_ignore_ascii_case(name) || bot.eq_ignore_ascii_case(mail))
-            })
-    };
-    let mut co_authors = commit
-        .trailers
-        .iter()
-        .filter(|(key, _)| key.eq_ignore_ascii_case("Co-authored-by"));
-    let is_revert = commit.subject().to_lowercase().starts_with("revert")
-        || commit.message.contains("This reverts commit");
+    let is_bot = |identity: &str| is_bot(identity, policy);
     let is_own_work =
         is_bot(&commit.author) && (is_bot(&commit.committer) || commit.committer == GITHUB);
     (is_own_work || rendered_from(commit).is_some())
-        && co_authors.all(|(_, identity)| is_bot(identity))
-        && !is_revert
-        && commit.trailer(PLAN_TRAILER).is_none()
+        && co_authors(commit).all(is_bot)
+        && !is_revert(commit)
+}
+
+/// The bot whose update a commit brings, whether it pushed that itself or a person merged, squashed or rebased its branch.
+/// Either way the bot offers a reverted version again. Only [`is_by_bot`] decides whether a commit is a veto.
+pub(super) fn bot_behind<'c>(commit: &'c Commit, policy: &Policy) -> Option<&'c str> {
+    if is_by_bot(commit, policy) {
+        return Some(&commit.author);
+    }
+    if is_revert(commit) {
+        return None;
+    }
+    let is_squashed = commit.message.contains(SQUASHED);
+    let lines = commit.message.lines().filter(|_| is_squashed);
+    let squashed = lines.filter_map(|line| line.strip_prefix("Author: "));
+    let authors = [commit.author.as_str()]
+        .into_iter()
+        .chain(commit.branch_author.as_deref());
+    let mut authors = authors.chain(co_authors(commit)).chain(squashed);
+    authors.find(|identity| updates_versions(identity, policy))
+}
+
+fn is_bot(identity: &str, policy: &Policy) -> bool {
+    let (name, _) = name_and_mail(identity);
+    name.ends_with("[bot]") || is_among(identity, KNOWN) || is_listed(identity, policy)
+}
+
+/// Other bots, such as formatters and assistants, help with a person's change, and offer no version again.
+fn updates_versions(identity: &str, policy: &Policy) -> bool {
+    let lower = identity.to_lowercase();
+    let is_updater = UPDATER_WORDS.iter().any(|word| lower.contains(word));
+    (is_updater && is_bot(identity, policy)) || is_listed(identity, policy)
+}
+
+fn is_listed(identity: &str, policy: &Policy) -> bool {
+    is_among(identity, policy.bots.iter().map(String::as_str))
+}
+
+fn is_among<'b>(identity: &str, bots: impl IntoIterator<Item = &'b str>) -> bool {
+    let (name, mail) = name_and_mail(identity);
+    bots.into_iter().any(|bot| {
+        !bot.is_empty() && (bot.eq_ignore_ascii_case(name) || bot.eq_ignore_ascii_case(mail))
+    })
+}
+
+fn co_authors(commit: &Commit) -> impl Iterator<Item = &str> {
+    let trailers = commit.trailers.iter();
+    trailers
+        .filter(|(key, _)| key.eq_ignore_ascii_case("Co-authored-by"))
+        .map(|(_, identity)| identity.as_str())
+}
+
+/// Whether a commit says that it is a revert, or is one of regraft's.
+fn is_revert(commit: &Commit) -> bool {
+    commit.subject().to_lowercase().starts_with("revert")
+        || commit.message.contains("This reverts commit")
+        || commit.trailer(PLAN_TRAILER).is_some()
 }
 
 /// The commit of another branch from which a pipeline has rendered this one. A pipeline may keep its author.
@@ -184,6 +227,7 @@ mod tests {
             let commit = Commit {
                 author: author.into(),
                 committer: committer.into(),
+                branch_author: None,
                 message: message.into(),
                 revision: "def5678".into(),
                 parent: None,

@@ -1,6 +1,6 @@
 //! The checker's rules for edits of a bot's configuration. They compare the files, and know nothing of how an edit was made.
 
-use super::authors::is_by_bot;
+use super::authors::bot_behind;
 use super::files::documents;
 use super::rules::{FLUX_DEFAULT, MAX_EXCLUSIONS, UPDATER};
 use crate::case::Case;
@@ -18,7 +18,7 @@ pub(crate) fn check_bot_release(plan: &Plan, case: &Case<'_>, found: &mut Vec<Vi
     };
     for commit in &case.history.commits {
         if plan.undoes().suspects.contains(&commit.revision)
-            && !is_by_bot(commit, &case.application.policy)
+            && bot_behind(commit, &case.application.policy).is_none()
         {
             found.push(Violation::NotByBot(commit.revision.clone()));
         }

@@ -1,6 +1,6 @@
 //! The files that configure bots. They can be anywhere in the repository.
 
-use super::authors::is_by_bot;
+use super::authors::bot_behind;
 use super::versions::{Version, versions_in};
 use crate::history::objects_of;
 use crate::message::REVERTS_TRAILER;
@@ -47,7 +47,8 @@ impl BotSearch {
     #[must_use]
     pub fn of(application: &Application, history: &History) -> Option<Self> {
         let matters = |commit: &Commit| {
-            is_by_bot(commit, &application.policy) || commit.trailer(REVERTS_TRAILER).is_some()
+            bot_behind(commit, &application.policy).is_some()
+                || commit.trailer(REVERTS_TRAILER).is_some()
         };
         history.commits.iter().any(matters).then(|| {
             let [tip, base] = [&history.tip, &history.base].map(|tree| {

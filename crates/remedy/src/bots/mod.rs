@@ -36,14 +36,22 @@ pub const BOT_REPEATS: &str = "BotRepeats";
 /// The reason with which an incident ends when a bot undoes its rollback.
 pub const UNDONE_BY_BOT: &str = "UndoneByBot";
 
-/// The release that a revert undoes, if all of its suspects are bots.
+/// The release that a revert undoes, if all of its suspects come from bots.
 pub(crate) fn release(case: &Case<'_>, revert: &Revert<'_>) -> Option<Box<BotRelease>> {
-    let mut suspects = revert.suspects.iter();
-    if !case.knows_bots || !suspects.all(|commit| is_by_bot(commit, &case.application.policy)) {
+    let (policy, suspects) = (&case.application.policy, &revert.suspects);
+    let bots = suspects
+        .iter()
+        .map(|commit| authors::bot_behind(commit, policy));
+    let bots = bots
+        .collect::<Option<Vec<&str>>>()
+        .filter(|_| case.knows_bots)?;
+    let (author, _) = authors::name_and_mail(bots.last()?);
+    let failed = versions::reverted(case, revert);
+    let is_merged = !suspects.iter().all(|commit| is_by_bot(commit, policy));
+    // Without a version, the fault may be in a person's part of the branch.
+    if is_merged && failed.is_empty() {
         return None;
     }
-    let (author, _) = authors::name_and_mail(&revert.suspects.last()?.author);
-    let failed = versions::reverted(case, revert);
     let versions = failed.iter().map(ToString::to_string).collect();
     let earlier = earlier_reverts(case, revert, &versions);
     let (edits, mut advice) = skip::edits_and_advice(case, revert, author, &failed);
@@ -59,12 +67,14 @@ pub(crate) fn release(case: &Case<'_>, revert: &Revert<'_>) -> Option<Box<BotRel
         );
         advice = first.or(Some(own));
     }
+    // A person who merges a reverted version again wants it.
+    let repeated = earlier.first().filter(|_| !is_merged);
     Some(Box::new(BotRelease {
         author: quote(author),
         versions,
         edits,
         advice,
-        repeats: earlier.first().map(|(incident, _)| incident.id.clone()),
+        repeats: repeated.map(|(incident, _)| incident.id.clone()),
     }))
 }
 

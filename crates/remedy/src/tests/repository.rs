@@ -210,6 +210,7 @@ impl Repository {
             parent: Some(numbered(number - 1)),
             author: "Alice <alice@example.com>".to_owned(),
             committer: "Alice <alice@example.com>".to_owned(),
+            branch_author: None,
             committed_at: at(-30),
             message: format!("Change {number}\n"),
             trailers: vec![],

@@ -127,6 +127,7 @@ impl Scenario {
             parent: Some(self.history.to.clone()),
             author: "Alice <alice@example.com>".to_owned(),
             committer: "Alice <alice@example.com>".to_owned(),
+            branch_author: None,
             committed_at: at(-30),
             message: format!("{subject}\n"),
             trailers: vec![],

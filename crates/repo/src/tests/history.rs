@@ -94,6 +94,11 @@ fn a_merge_stands_for_the_commits_it_brought() {
     world.git(&["push", "-q", "origin", "HEAD:main"]);
     let history = between(&world.repository(), &start, &world.tip("main"));
     assert_eq!(subjects(&history), ["Merge feature"]);
+    let line = world.repository().line(&start, &history.to).unwrap();
+    let authors =
+        [&line[0], &line[1], &history.commits[0]].map(|commit| commit.branch_author.as_deref());
+    let bob = Some("Bob <bob@example.org>");
+    assert_eq!(authors, [None, bob, bob]);
     let newest = world
         .repository()
         .newest_change(&world.tip("main"), &["apps/web"]);

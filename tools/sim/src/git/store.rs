@@ -248,6 +248,7 @@ impl Store {
             parent: commit.parent.clone(),
             author: author.to_owned(),
             committer: author.to_owned(),
+            branch_author: None,
             committed_at: Timestamp(commit.at),
             message: commit.message.clone(),
             trailers: commit.trailers(),

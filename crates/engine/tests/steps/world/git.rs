@@ -72,6 +72,8 @@ pub(crate) struct Commit {
     pub(crate) message: String,
     pub(crate) author: &'static str,
     pub(crate) committer: &'static str,
+    /// Present for a merge commit.
+    pub(crate) branch_author: Option<&'static str>,
     /// The id of the folder `apps/web`, if the test names it. Otherwise it follows from the files.
     pub(crate) tree_id: Option<TreeId>,
 }
@@ -89,6 +91,7 @@ impl Git {
             message: message.to_owned(),
             author: PERSON,
             committer: PERSON,
+            branch_author: None,
             tree_id: None,
         });
         self.commits.last_mut().unwrap()
@@ -174,6 +177,7 @@ impl Git {
                 parent: Some(parent.revision.clone()),
                 author: commit.author.to_owned(),
                 committer: commit.committer.to_owned(),
+                branch_author: commit.branch_author.map(str::to_owned),
                 committed_at: now,
                 message: commit.message.clone(),
                 trailers: trailers
