@@ -157,6 +157,18 @@ impl Stage {
         );
         assert_eq!(self.commits_of(&second), 0);
         assert_eq!(self.file("storefront"), bad, "what a person decided stays");
+        for (id, words) in [
+            (
+                &second["id"],
+                "or roll back with `regraft rollback storefront`",
+            ),
+            (&first, "Was the last repair right? Yes"),
+        ] {
+            let describe = ["describe", "incident", id.as_str().unwrap(), "--all"];
+            let story = self.fleet.ask(1, &describe).unwrap();
+            let story = story.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(story.contains(words), "{story}");
+        }
 
         self.person
             .write("apps/storefront/deployment.yaml", &good)
