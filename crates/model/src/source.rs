@@ -102,6 +102,8 @@ pub struct SourceTree {
     /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
     /// commit a plaintext.
     pub decrypted: BTreeMap<BlobId, Arc<Built>>,
+    /// The images and the chart labels in `built` and `decrypted` that depend on a decrypted value.
+    pub secret_references: BTreeSet<String>,
     /// The Application at this revision; only in the history of a built application.
     pub definition: Option<Arc<Definition>>,
     /// The Application as it was built, if its chart has a seed. The edge builds it again before a write.
@@ -226,6 +228,8 @@ pub struct Commit {
     pub author: String,
     /// `Name <mail>` of the committer.
     pub committer: String,
+    /// `Name <mail>` of the author who began the branch that it merges; only in a history.
+    pub branch_author: Option<String>,
     /// When it was committed, by the committer's clock: shown to people, never used to decide.
     pub committed_at: Timestamp,
     /// The whole message.
