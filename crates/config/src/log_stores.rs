@@ -10,7 +10,8 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// The indices of Fluentd and of Fluent Bit, with and without `Logstash_Format`.
-const DEFAULT_INDEX: &str = "logstash-*,fluentd*,fluent-bit*";
+const DEFAULT_INDEX: &str =
+    "logstash-*,fluentd*,fluent-bit*,filebeat-*,logs-kubernetes.container_logs-*";
 /// Each field lengthens a search, and stores refuse a request line above 4 KiB.
 const MAX_FIELDS: usize = 2;
 
@@ -23,7 +24,7 @@ pub(super) struct Written {
     cluster: Spanned<String>,
     /// Address of the store. Example: `https://opensearch.example.com:9200`.
     url: Spanned<String>,
-    /// Indices, aliases or data streams. Default: `logstash-*,fluentd*,fluent-bit*`. Example: `'kube-*'`.
+    /// Indices, aliases or data streams. Default: `logstash-*,fluentd*,fluent-bit*,filebeat-*,logs-kubernetes.container_logs-*`. Example: `'kube-*'`.
     index: Option<String>,
     /// Up to two fields that select this cluster's logs, if the indices contain several clusters. Example: `{cluster: east}`.
     #[serde(default)]

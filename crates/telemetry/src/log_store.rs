@@ -1,4 +1,4 @@
-//! Reads the lines of pods from Elasticsearch or OpenSearch, by the fields that Fluentd and Fluent Bit write.
+//! Reads the lines of pods from Elasticsearch or OpenSearch, by the fields that Fluentd, Fluent Bit and Elastic's shippers write.
 //!
 //! Guarantees: a search gives at most [`MAX_LINES`] and [`MAX_BYTES`], and only lines of the namespace and the pods that it names. Names are
 //! values in a JSON query, never part of a query string. The text is not redacted. Errors: a partial answer is one.
@@ -25,6 +25,47 @@ const ENVELOPE: [&str; 8] = [
     "logtag",
     "_p",
     "tag",
+];
+/// Those that Filebeat and Elastic Agent add as well.
+const ELASTIC_ENVELOPE: [&str; 11] = [
+    "agent",
+    "cloud",
+    "container",
+    "data_stream",
+    "ecs",
+    "elastic_agent",
+    "event",
+    "host",
+    "input",
+    "orchestrator",
+    "tags",
+];
+
+/// The fields in which a shipper names the source of a line.
+struct Shape {
+    namespace: &'static str,
+    pod: &'static str,
+    container: &'static str,
+    /// Gives the line as the program printed it.
+    text_of: fn(Map<String, Value>) -> String,
+}
+
+/// The indices of one store may have several shapes. Each gets its own query, because a store limits a URL to 4 KiB.
+const SHAPES: [Shape; 2] = [
+    // Fluentd and Fluent Bit.
+    Shape {
+        namespace: "kubernetes.namespace_name",
+        pod: "kubernetes.pod_name",
+        container: "kubernetes.container_name",
+        text_of,
+    },
+    // Filebeat and Elastic Agent.
+    Shape {
+        namespace: "kubernetes.namespace",
+        pod: "kubernetes.pod.name",
+        container: "kubernetes.container.name",
+        text_of: elastic_text_of,
+    },
 ];
 
 /// The indices with the lines of one cluster.
@@ -113,6 +154,40 @@ impl LogStore {
     /// # Errors
     /// The store does not answer, refuses, or has not searched all of its shards.
     pub async fn search(&self, search: LogSearch<'_>) -> Result<Vec<StoredLines>, LogStoreError> {
+        let mut hits = Vec::new();
+        for shape in SHAPES {
+            let query = self.query(shape.filters(search), search.period, search.end, MAX_LINES);
+            hits.extend(self.hits(query).await?);
+        }
+        // The sort is stable, so the lines of one millisecond keep their order.
+        hits.sort_by_key(|hit| {
+            let at = hit["sort"][0].as_i64().unwrap_or_default();
+            if search.end == End::Oldest {
+                at
+            } else {
+                at.saturating_neg()
+            }
+        });
+        Ok(by_container(search, hits))
+    }
+
+    /// Whether the cluster has any line in a period that a search could find.
+    ///
+    /// # Errors
+    /// As [`Self::search`].
+    pub async fn has_lines(&self, period: (Timestamp, Timestamp)) -> Result<bool, LogStoreError> {
+        let exists = |field: &str| json!({"exists": {"field": field}});
+        for shape in SHAPES {
+            let of_any_pod = vec![exists(shape.namespace), exists(shape.pod)];
+            let query = self.query(of_any_pod, period, End::Newest, 1);
+            if !self.hits(query).await?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn hits(&self, query: Value) -> Result<Vec<Value>, LogStoreError> {
         let failed = |what: String| LogStoreError {
             url: self.url.clone(),
             what: truncate(&one_line(&redact(&what)), MAX_SAID_BYTES),
@@ -120,7 +195,7 @@ impl LogStore {
         let path = format!(
             "/{}/_search?ignore_unavailable=true&source_content_type=application%2Fjson&source={}",
             escaped(&self.index),
-            escaped(&self.query(search).to_string())
+            escaped(&query.to_string())
         );
         let body = (self.ask)(path).await;
         let body = body.map_err(|error| failed(format!("returns no log lines: {error}")))?;
@@ -137,7 +212,7 @@ impl LogStore {
             )));
         }
         match answer.pointer_mut("/hits/hits").map(Value::take) {
-            Some(Value::Array(hits)) => Ok(by_container(search, self.without_own_fields(hits))),
+            Some(Value::Array(hits)) => Ok(self.without_own_fields(hits)),
             _ => Err(failed(
                 "does not respond like Elasticsearch; correct `url`".to_owned(),
             )),
@@ -153,37 +228,46 @@ impl LogStore {
         hits
     }
 
-    fn query(&self, search: LogSearch<'_>) -> Value {
-        let (from, until) = search.period;
-        let mut filters = vec![
+    fn query(
+        &self,
+        mut filters: Vec<Value>,
+        (from, until): (Timestamp, Timestamp),
+        end: End,
+        size: usize,
+    ) -> Value {
+        filters.push(
             json!({"range": {TIME: {"gte": from.0, "lte": until.0, "format": "epoch_millis"}}}),
-            whole("term", "kubernetes.namespace_name", search.namespace),
-            match search.pods {
-                PodNames::Exactly(name) => whole("term", "kubernetes.pod_name", name),
-                PodNames::Beginning(start) => whole("prefix", "kubernetes.pod_name", start),
-            },
-        ];
-        if !search.container.is_empty() {
-            filters.push(whole("term", "kubernetes.container_name", search.container));
-        }
+        );
         filters.extend(
             self.fields
                 .iter()
                 .map(|(field, value)| whole("term", field, value)),
         );
-        let order = if search.end == End::Oldest {
-            "asc"
-        } else {
-            "desc"
-        };
+        let order = if end == End::Oldest { "asc" } else { "desc" };
         // Without `_doc`, the lines of one millisecond would come oldest first in both orders.
         json!({
-            "size": MAX_LINES,
+            "size": size,
             "track_total_hits": false,
             "_source": {"excludes": ["kubernetes.*labels", "kubernetes.annotations"]},
             "sort": [{TIME: {"order": order, "unmapped_type": "date"}}, {"_doc": order}],
             "query": {"bool": {"filter": filters}},
         })
+    }
+}
+
+impl Shape {
+    fn filters(&self, search: LogSearch<'_>) -> Vec<Value> {
+        let mut filters = vec![
+            whole("term", self.namespace, search.namespace),
+            match search.pods {
+                PodNames::Exactly(name) => whole("term", self.pod, name),
+                PodNames::Beginning(start) => whole("prefix", self.pod, start),
+            },
+        ];
+        if !search.container.is_empty() {
+            filters.push(whole("term", self.container, search.container));
+        }
+        filters
     }
 }
 
@@ -240,12 +324,18 @@ fn record_of(
     let Value::Object(record) = hit.get_mut("_source")?.take() else {
         return None;
     };
-    let name = |field: &str| Some(record.get("kubernetes")?[field].as_str()?.to_owned());
-    let (pod, container) = (
-        name("pod_name")?,
-        name("container_name").unwrap_or_default(),
-    );
-    let is_wanted = name("namespace_name")? == search.namespace
+    let name = |field: &str| {
+        let mut keys = field.split('.');
+        let top = record.get(keys.next()?)?;
+        Some(
+            keys.fold(top, |value, key| &value[key])
+                .as_str()?
+                .to_owned(),
+        )
+    };
+    let shape = SHAPES.iter().find(|shape| name(shape.pod).is_some())?;
+    let (pod, container) = (name(shape.pod)?, name(shape.container).unwrap_or_default());
+    let is_wanted = name(shape.namespace)? == search.namespace
         && ["", container.as_str()].contains(&search.container)
         && match search.pods {
             PodNames::Exactly(name) => pod == name,
@@ -254,7 +344,7 @@ fn record_of(
     let at = Timestamp(hit["sort"][0].as_i64()?);
     let written = record.get(TIME).and_then(Value::as_str);
     let at = written.and_then(Timestamp::parse_rfc3339).unwrap_or(at);
-    is_wanted.then(|| ((pod, container), at, text_of(record)))
+    is_wanted.then(|| ((pod, container), at, (shape.text_of)(record)))
 }
 
 /// The line as the program printed it. A shipper may have put the fields of a JSON line in its place.
@@ -267,6 +357,18 @@ fn text_of(mut record: Map<String, Value>) -> String {
     }
 }
 
+/// Elastic's shippers describe the log file in `log`. The program's own level is there too, if they have decoded its JSON.
+fn elastic_text_of(mut record: Map<String, Value>) -> String {
+    record.retain(|field, _| !ELASTIC_ENVELOPE.contains(&field.as_str()));
+    if let Some(level) = record
+        .remove("log")
+        .and_then(|log| log.get("level").cloned())
+    {
+        record.entry("level").or_insert(level);
+    }
+    text_of(record)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -274,7 +376,17 @@ mod tests {
     use std::sync::Arc;
 
     async fn check(answer: Value) -> Result<Vec<String>, String> {
-        let ask: Ask = Arc::new(move |_| std::future::ready(Ok(answer.to_string().into())).boxed());
+        // A store answers each query only with the hits of its shape.
+        let ask: Ask = Arc::new(move |path: String| {
+            let mut answer = answer.clone();
+            if let Some(Value::Array(hits)) = answer.pointer_mut("/hits/hits") {
+                hits.retain(|hit| {
+                    hit["_source"]["kubernetes"]["pod"].is_object()
+                        == path.contains("kubernetes.pod.name")
+                });
+            }
+            std::future::ready(Ok(answer.to_string().into())).boxed()
+        });
         let search = LogSearch {
             namespace: "shop",
             pods: PodNames::Exactly("web"),
@@ -308,6 +420,38 @@ mod tests {
         assert_eq!(
             check(json!({"hits": {"hits": hits}})).await.unwrap(),
             [expected]
+        );
+    }
+
+    #[tokio::test]
+    async fn the_lines_of_elastics_shippers_come_without_their_envelope() {
+        let hit = |namespace: &str, at: i64, message: &str, log: Value| {
+            let kubernetes = json!({"namespace": namespace, "pod": {"name": "web"}, "container": {"name": "main"}});
+            let record = json!({"message": message, "log": log, "kubernetes": kubernetes, "stream": "stdout",
+                "agent": {"type": "filebeat"}, "ecs": {"version": "8.0.0"}, "host": {"name": "n1"}, "input": {"type": "filestream"}});
+            json!({"_source": record, "sort": [at]})
+        };
+        let hits = [
+            hit(
+                "shop-staging",
+                3000,
+                "of another team",
+                json!({"offset": 9}),
+            ),
+            hit(
+                "shop",
+                2000,
+                "decoded",
+                json!({"offset": 6, "level": "error"}),
+            ),
+            hit("shop", 1000, "plain", json!({"offset": 0})),
+        ];
+        let found = check(json!({"hits": {"hits": hits}})).await.unwrap();
+        let (plain, decoded) = found[0].split_once("1970-01-01T00:00:02.000Z ").unwrap();
+        assert_eq!(plain, "1970-01-01T00:00:01.000Z plain\n");
+        assert_eq!(
+            serde_json::from_str::<Value>(decoded).unwrap(),
+            json!({"level": "error", "message": "decoded"})
         );
     }
 

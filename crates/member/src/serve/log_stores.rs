@@ -8,7 +8,7 @@ use regraft_config::LogStoreAccess;
 use regraft_model::{ClusterName, Seconds, Timestamp};
 use regraft_process::clock;
 use regraft_process::failure::chain;
-use regraft_telemetry::{End, LogSearch, LogStore, PodNames, StoredLines, direct};
+use regraft_telemetry::{End, LogSearch, LogStore, LogStoreError, PodNames, StoredLines, direct};
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -20,6 +20,8 @@ const MAX_IN_FLIGHT: usize = 8;
 const SEARCH_WITHIN: Duration = Duration::from_secs(10);
 /// The last lines of a pod are at most this old. Without a start, a store would search every index.
 const MAX_AGE: Seconds = Seconds(7 * 24 * 3600);
+/// Some pod of any cluster prints a line within this time.
+const RECENT: Seconds = Seconds(3600);
 
 pub(super) struct LogStores {
     configured: BTreeMap<ClusterName, LogStoreAccess>,
@@ -61,10 +63,21 @@ impl LogStores {
                 let why = "a log store is configured for this cluster, but the cluster has no application".to_owned();
                 return failed(why, "correct `cluster` in `logStores`");
             }
-            let any = ("kube-system", PodNames::Beginning("k"), "");
-            let period = (Some(clock::now()), None);
-            match self.read(cluster, any, period, End::Newest).await {
-                Ok(_) => Check::ok("logs", cluster, "its log store responds to searches"),
+            let now = clock::now();
+            let period = (Timestamp(now.0 - RECENT.as_millis()), now);
+            let search = |store: LogStore| async move { store.has_lines(period).await };
+            match self.search(cluster, search).await {
+                Ok(true) => Check::ok(
+                    "logs",
+                    cluster,
+                    "its log store responds, and has recent lines of pods",
+                ),
+                Ok(false) => Check::problem(
+                    CheckResult::Warning,
+                    ("logs", cluster),
+                    "its log store responds, but regraft finds no line of a pod from the last hour",
+                    "check that the log shipper runs and adds Kubernetes metadata, and correct `index` and `fields` in `logStores`",
+                ),
                 Err(why) => failed(why, "check `logStores`"),
             }
         };
@@ -95,14 +108,21 @@ impl LogStores {
             period: (oldest.max(from.unwrap_or(oldest)), until.unwrap_or(now)),
             end,
         };
+        self.search(cluster, |store| async move { store.search(search).await })
+            .await
+    }
+
+    /// Runs a search when it has its turn. Its result is empty without a store.
+    async fn search<T: Default, F: Future<Output = Result<T, LogStoreError>>>(
+        &self,
+        cluster: &ClusterName,
+        search: impl FnOnce(LogStore) -> F,
+    ) -> Result<T, String> {
         let searching = async {
             let _permit = self.in_flight.acquire().await;
             match self.of(cluster)? {
-                Some(store) => store
-                    .search(search)
-                    .await
-                    .map_err(|error| error.to_string()),
-                None => Ok(Vec::new()),
+                Some(store) => search(store).await.map_err(|error| error.to_string()),
+                None => Ok(T::default()),
             }
         };
         let late = |_| {

@@ -1,4 +1,4 @@
-//! Pods whose lines only a real OpenSearch has, with its default mapping. The play writes them as Fluent Bit does.
+//! Pods whose lines only a real OpenSearch has, with its default mapping. The play writes them as Fluent Bit and Filebeat do.
 
 use crate::shop::{Setup, Shop, WEB, deployment, post};
 use regraft_model::Timestamp;
@@ -27,6 +27,14 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
         );
     };
     let ship = |namespace: &str, pod: &str, log: &str| ship_at(unix_time_ms(), namespace, pod, log);
+    // A shipper without Kubernetes metadata writes lines that no search finds.
+    let nameless =
+        json!({"@timestamp": Timestamp(unix_time_ms()).to_rfc3339(), "message": "started"});
+    post(
+        &store.url(),
+        "/filebeat-9/_doc?refresh=true",
+        &nameless.to_string(),
+    );
     let files = [(WEB, deployment("web", json!({})))];
     let setup = Setup {
         policy: json!({"verifyFor": "15s"}),
@@ -35,6 +43,8 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
         ..Setup::default()
     };
     let shop = Shop::start(dir, setup);
+    let report = shop.fleet.ask(1, &["doctor", "--read-only"]).unwrap();
+    assert!(report.contains("finds no line of a pod"), "{report}");
     let bad_pod = Mutex::new(String::new());
     let serve = |pods: Vec<(String, bool)>| {
         for (pod, is_bad) in pods {
@@ -70,7 +80,7 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
     });
 
     let report = shop.fleet.ask(1, &["doctor", "--read-only"]).unwrap();
-    assert!(report.contains("its log store responds"), "{report}");
+    assert!(report.contains("has recent lines of pods"), "{report}");
     let pod = bad_pod.into_inner().unwrap();
     assert!(shop.pods().iter().all(|(name, _)| *name != pod));
     let log = shop.fleet.ask(1, &["logs", "shop", &pod]).unwrap();
@@ -82,6 +92,19 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
     );
     assert!(
         TRACE.map(|line| log.find(line).unwrap()).is_sorted(),
+        "{log}"
+    );
+    let of_filebeat = json!({"@timestamp": Timestamp(unix_time_ms()).to_rfc3339(), "message": "shipped by Filebeat",
+        "log": {"offset": 0}, "agent": {"type": "filebeat"},
+        "kubernetes": {"namespace": "default", "pod": {"name": pod}, "container": {"name": "main"}}});
+    post(
+        &store.url(),
+        "/filebeat-9/_doc?refresh=true",
+        &of_filebeat.to_string(),
+    );
+    let log = shop.fleet.ask(1, &["logs", "shop", &pod]).unwrap();
+    assert!(
+        log.contains("shipped by Filebeat") && !log.contains("offset"),
         "{log}"
     );
     for name in ["web-*", "web\" OR *", "other-5d4f9-x2k9p"] {
