@@ -278,6 +278,7 @@ fn in_words(impact: &Impact, size: Ratio, [fail, answers, gets, fires, logs]: [&
         ImpactKind::ErrorLines => format!("It {logs} new errors."),
         ImpactKind::Pods => format!("Its pods {fail}."),
         ImpactKind::StalledWork => format!("It {gets} less work done than usual."),
+        ImpactKind::FailedChecks => format!("Its synthetic checks {fail}."),
     }
 }
 

@@ -7,6 +7,7 @@
 //! WorkloadView, Census (nodes, Services, other pods) ── clues ──> evidence for and against each cause
 //! WorkloadView, Census, other objects ── notices ──> signals that only a person can answer
 //! tails of logs ── logs ──> last words, failing calls, errors that only new pods print
+//! runs of synthetic checks ── checks ──> the workloads that they call, and whether their failures prove harm
 //! answers of Alertmanagers ── alerts ──> the alerts of a workload, and the silences that hold its repair
 //! ```
 //!
@@ -15,6 +16,7 @@
 
 pub mod alerts;
 mod census;
+pub mod checks;
 pub mod claims;
 pub mod clues;
 mod container;

@@ -196,6 +196,15 @@ pub enum Event {
         /// The counts.
         counts: Vec<regraft_model::measure::Counts>,
     },
+    /// The runs of synthetic checks since the last reading. The first reading has their recent past.
+    Checked {
+        /// Which cluster.
+        cluster: ClusterName,
+        /// Their source.
+        spec: MetricsSpec,
+        /// The runs, by check.
+        reading: Vec<regraft_model::checks::CheckRuns>,
+    },
     /// The volumes and clocks of a cluster whose metrics are read, every few intervals.
     Surveyed {
         /// Which cluster.

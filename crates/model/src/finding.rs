@@ -48,6 +48,8 @@ words! {
         RolloutAborted => "RolloutAborted",
         /// A queue grows, or a worker has stopped its work; since format 5.
         StalledWork => "StalledWork",
+        /// A synthetic check that used to pass keeps failing; since format 6.
+        CheckFailing => "CheckFailing",
     }
 }
 
@@ -68,6 +70,7 @@ impl FailureClass {
                 | Self::LostTraffic
                 | Self::AlertFiring
                 | Self::StalledWork
+                | Self::CheckFailing
         )
     }
 }

@@ -29,6 +29,8 @@ words! {
         Pods => "pods",
         /// Its queue grows, or its usual log lines have stopped; since format 5.
         StalledWork => "stalledWork",
+        /// A synthetic check that used to pass fails; since format 6.
+        FailedChecks => "failedChecks",
     }
 }
 
@@ -43,7 +45,14 @@ impl ImpactKind {
             Self::LostTraffic => FailureClass::LostTraffic,
             Self::Pods => FailureClass::NotReady,
             Self::StalledWork => FailureClass::StalledWork,
+            Self::FailedChecks => FailureClass::CheckFailing,
         }
+    }
+
+    /// Whether requests fail: those of users, or those of a synthetic check.
+    #[must_use]
+    pub const fn fails_requests(self) -> bool {
+        matches!(self, Self::Errors | Self::FailedChecks)
     }
 }
 
@@ -198,6 +207,36 @@ pub struct Route {
     /// Its middlewares, TLS settings and gateways.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub uses: BTreeSet<String>,
+    /// Its hosts and paths, at most [`Entrance::MAX`]; since format 6. None in a report of an older format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entrances: Option<Vec<Entrance>>,
+}
+
+/// An address at which a route takes requests.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Entrance {
+    /// In lower case.
+    pub host: String,
+    /// A prefix has no slash at its end, so the one for all paths is empty.
+    pub path: String,
+    /// Whether it excludes the paths below `path`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_exact: bool,
+    /// The Services behind it.
+    pub services: BTreeSet<String>,
+}
+
+impl Entrance {
+    /// Most entrances of one route: routes are replicated.
+    pub const MAX: usize = 128;
+
+    /// Whether it takes the requests for a path of its host.
+    #[must_use]
+    pub fn serves(&self, path: &str) -> bool {
+        let rest = path.strip_prefix(self.path.as_str());
+        rest.is_some_and(|rest| rest.is_empty() || (!self.is_exact && rest.starts_with('/')))
+    }
 }
 
 impl Traffic {

@@ -14,6 +14,7 @@ pub mod alerts;
 pub mod apply;
 pub mod boundary;
 pub mod build_options;
+pub mod checks;
 pub mod confidential;
 pub mod config;
 pub mod consent;

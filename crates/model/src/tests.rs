@@ -32,7 +32,7 @@ fn ties_between_causes_and_between_symptoms_have_a_fixed_order() {
     );
     check_order(
         FailureClass::ALL,
-        "CrashLoopBackOff ImagePull ContainerConfig ProgressDeadlineExceeded NotReady NoEndpoints HighErrorRate HighLatency LostTraffic AlertFiring RunFailed RolloutAborted StalledWork",
+        "CrashLoopBackOff ImagePull ContainerConfig ProgressDeadlineExceeded NotReady NoEndpoints HighErrorRate HighLatency LostTraffic AlertFiring RunFailed RolloutAborted StalledWork CheckFailing",
     );
 }
 

@@ -23,6 +23,7 @@ mod deployable;
 mod duplicates;
 mod duties;
 mod encrypted;
+mod entrances;
 mod excludes;
 mod fields;
 mod files;

@@ -1,5 +1,6 @@
 //! Where a route leads, and which middlewares and TLS settings it uses.
 
+use crate::entrances::entrances;
 use data_encoding::HEXLOWER;
 use regraft_model::Object;
 use regraft_model::impact::Route;
@@ -74,6 +75,7 @@ pub fn route_of(object: &Object) -> Route {
             .chain(local)
             .take(MAX_EACH)
             .collect(),
+        entrances: Some(entrances(object, services)),
     }
 }
 

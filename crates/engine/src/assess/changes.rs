@@ -183,7 +183,7 @@ pub(super) fn note_effect(target: Target<'_>, status: &mut TargetStatus) {
     }
 }
 
-fn ready_since(pod: &Object) -> Option<Timestamp> {
+pub(super) fn ready_since(pod: &Object) -> Option<Timestamp> {
     let ready = pod
         .list("/status/conditions")
         .iter()

@@ -4,6 +4,7 @@ mod alerts;
 mod backends;
 mod calls;
 mod changes;
+mod checks;
 mod diagnosis;
 mod error_lines;
 mod figures;

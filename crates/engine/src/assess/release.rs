@@ -7,7 +7,7 @@ use crate::metrics::workloads;
 use crate::{Rendered, Target};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
-use regraft_model::impact::{ImpactKind, ImpactStage, VerifiedBy};
+use regraft_model::impact::{ImpactStage, VerifiedBy};
 use regraft_model::sources::is_commit_id;
 use regraft_model::{ObjectKey, RepositoryName, Seconds, Timestamp};
 use std::collections::BTreeSet;
@@ -238,7 +238,7 @@ fn has_served(status: &TargetStatus, rendered: &Rendered, release: &Release) -> 
         .iter()
         .filter_map(|service| service.impact.as_ref());
     let fails = impacts
-        .any(|impact| impact.kind == ImpactKind::Errors && impact.stage != ImpactStage::Ending)
+        .any(|impact| impact.kind.fails_requests() && impact.stage != ImpactStage::Ending)
         || release.figures.iter().any(|Comparison { after, .. }| {
             after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
         });
@@ -268,6 +268,7 @@ fn verdict(target: Target<'_>, release: &Release, evidence: Option<VerifiedBy>) 
     let has_callers = || release.figures.is_empty() || release.figures.iter().any(is_reached);
     if evidence == Some(VerifiedBy::Requests)
         && requests.map_or_else(has_callers, |requests| requests >= MIN_REQUESTS)
+        && !super::checks::explain_traffic(target, release, MIN_REQUESTS)
     {
         ReleaseVerdict::Good
     } else {

@@ -1,9 +1,9 @@
 //! The routes of a target, as a part of the service graph.
 
 use super::changes::are_recorded;
-use crate::Target;
+use crate::{Feature, Target};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Route, Traffic};
+use regraft_model::impact::{Entrance, Route, Traffic};
 use regraft_render::route_of;
 
 /// A changed route keeps what it led to before: the change may be what turned it away.
@@ -13,8 +13,12 @@ pub(super) fn routes(
     status: &TargetStatus,
 ) -> Vec<Route> {
     let known = &before.traffic.routes;
-    let is_steady =
-        !known.is_empty() && status.verified == status.applied && before.traffic.changes.is_empty();
+    let is_outdated = target.state.supports(Feature::Checks)
+        && known.iter().any(|route| route.entrances.is_none());
+    let is_steady = !known.is_empty()
+        && !is_outdated
+        && status.verified == status.applied
+        && before.traffic.changes.is_empty();
     let Some(rendered) = target.rendered().filter(|_| !is_steady) else {
         return known.clone();
     };
@@ -47,10 +51,19 @@ pub(super) fn with_earlier<'a>(
 ) -> Vec<Route> {
     for old in changed {
         let Some(new) = routes.iter_mut().find(|new| new.object == old.object) else {
-            routes.push(old.clone());
+            routes.push(Route {
+                entrances: Some(old.entrances.clone().unwrap_or_default()),
+                ..old.clone()
+            });
             continue;
         };
         new.uses.extend(old.uses.iter().cloned());
+        let entrances = new.entrances.get_or_insert_default();
+        for entrance in old.entrances.iter().flatten() {
+            if entrances.len() < Entrance::MAX && !entrances.contains(entrance) {
+                entrances.push(entrance.clone());
+            }
+        }
         for (rule, services) in &old.backends {
             let now = new
                 .backends

@@ -4,7 +4,7 @@
 //! callees until a commit changes it, so a deleted Service stays in the graph.
 
 use super::changes::are_recorded;
-use super::{alerts, calls, regression, requests};
+use super::{alerts, calls, checks, regression, requests};
 use crate::cache::clue_scene;
 use crate::metrics::workloads;
 use crate::{ObservedCluster, Rendered, Target};
@@ -24,6 +24,7 @@ const SOURCES: &[Source] = &[
     regression::observe,
     requests::observe_counts,
     alerts::observe,
+    checks::observe,
     calls::observe,
 ];
 

@@ -56,7 +56,7 @@ pub(super) fn verify_revision(
     if target.now < until {
         return Some(until);
     }
-    if is_in_doubt(target, status) {
+    if is_in_doubt(target, status) || super::checks::await_pass(target, status, seen_since) {
         return Some(target.now.plus(RECHECK_AFTER));
     }
     let unverified = left_unverified(target.now, rendered, target.state, status)?;

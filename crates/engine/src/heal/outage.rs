@@ -163,6 +163,7 @@ impl Step<'_> {
                 ImpactKind::ErrorLines => format!("; {origin} no longer logs the errors"),
                 ImpactKind::LostTraffic => format!("; {origin} gets its requests again"),
                 ImpactKind::StalledWork => format!("; {origin} is making progress again"),
+                ImpactKind::FailedChecks => format!("; the checks of {origin} pass again"),
                 ImpactKind::Pods => format!("; the pods of {origin} are ready again"),
             }
         });

@@ -56,6 +56,7 @@ pub(crate) struct Measured {
     pub(crate) monitor: Monitor,
     pub(crate) calls: Calls,
     pub(crate) counters: regraft_signals::monitor::Counters,
+    pub(crate) checks: regraft_detect::checks::Checks,
     pub(crate) nearby: Nearby,
     /// The names in traces at the last reading of rates. Counts come too often to search the manifests again.
     pub(crate) aliases: Backends,

@@ -236,7 +236,7 @@ impl Engine {
     }
 
     /// Queues the selected targets whose signals differ from their status.
-    fn enqueue_changed_signals(
+    pub(super) fn enqueue_changed_signals(
         &mut self,
         now: Timestamp,
         cluster: &ClusterName,

@@ -1,6 +1,7 @@
 //! Routes each event to its part, and queues the work that follows. No route decides anything.
 
 mod alongside;
+mod checks;
 mod cluster;
 mod git;
 mod metrics;
@@ -141,6 +142,11 @@ impl Engine {
                 spec,
                 counts,
             } => self.counted(now, &cluster, &spec, counts),
+            Event::Checked {
+                cluster,
+                spec,
+                reading,
+            } => self.checked(now, &cluster, &spec, reading),
             Event::Surveyed {
                 cluster,
                 spec,

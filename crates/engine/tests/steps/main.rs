@@ -12,6 +12,7 @@ mod blame;
 mod bots;
 mod calls;
 mod capacity;
+mod checks;
 mod clusters;
 mod diagnosis;
 mod drift;

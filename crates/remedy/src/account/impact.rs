@@ -105,6 +105,7 @@ fn failures(incident: &Incident) -> Vec<Failure<'_>> {
         // A size is a share for errors but a multiple for latency, so the kind decides first.
         let rank: u8 = match impact.map(|impact| impact.kind) {
             Some(ImpactKind::Errors) => 4,
+            Some(ImpactKind::FailedChecks) => 3,
             _ if is_down => 3,
             Some(ImpactKind::LostTraffic) => 2,
             Some(_) => 1,
@@ -190,6 +191,7 @@ impl Failure<'_> {
             FailureClass::HighLatency => format!("Requests to {names} {are} slow"),
             FailureClass::LostTraffic => format!("Requests {are} no longer reaching {names}"),
             FailureClass::AlertFiring => format!("An alert {is} firing for {names}"),
+            FailureClass::CheckFailing => format!("A synthetic check of {names} {is} failing"),
             FailureClass::RunFailed => format!("The runs of {names} {are} failing"),
             FailureClass::RolloutAborted => format!("The rollout of {names} was aborted"),
             // The workload may only be the queue's exporter.

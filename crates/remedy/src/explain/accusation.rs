@@ -164,8 +164,13 @@ impl Outage {
 
     fn add_doubts(&self, odds: &mut Odds, suspect: &Suspect) {
         let (impact, change) = (&self.origin.impact, &suspect.change);
-        let is_removal =
-            change.cuts_off && (change.object.is_route() || change.object == self.origin.workload);
+        // A check goes on calling a service that nobody uses any more.
+        let is_switched_off = impact.kind == ImpactKind::FailedChecks
+            && change.object == self.origin.workload.scale();
+        let is_removal = change.cuts_off
+            && (change.object.is_route()
+                || change.object == self.origin.workload
+                || is_switched_off);
         let is_only_slow = self
             .failing()
             .all(|failing| failing.impact.kind == ImpactKind::Latency);

@@ -174,6 +174,7 @@ fn source_of(kind: ImpactKind) -> &'static str {
         ImpactKind::ErrorLines => "logs",
         ImpactKind::Pods => "pods",
         ImpactKind::StalledWork => "work",
+        ImpactKind::FailedChecks => "checks",
     }
 }
 

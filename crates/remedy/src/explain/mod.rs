@@ -246,7 +246,7 @@ impl Outage {
     pub fn casts_doubt_on(&self, application: &ApplicationName) -> bool {
         let Failing { impact, .. } = &self.origin;
         let fails_itself = self.origin.application == *application
-            && impact.kind == ImpactKind::Errors
+            && impact.kind.fails_requests()
             && !impact.is_overloaded;
         fails_itself
             || self

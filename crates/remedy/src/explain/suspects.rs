@@ -69,7 +69,10 @@ pub(super) fn rank<'a>(
             let onset = outage.onset();
             if change.object.is_route()
                 && !onset.is_unrouted
-                && onset.kind != ImpactKind::LostTraffic
+                && !matches!(
+                    onset.kind,
+                    ImpactKind::LostTraffic | ImpactKind::FailedChecks
+                )
             {
                 change.to_mut().cuts_off = false;
             }

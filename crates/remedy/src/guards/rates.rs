@@ -155,7 +155,9 @@ fn harm(incident: &Incident) -> u64 {
         Some(impact) if matches!(impact.kind, ImpactKind::Errors | ImpactKind::LostTraffic) => {
             impact.peak
         }
-        Some(impact) if impact.kind == ImpactKind::Pods => Ratio::ONE,
+        Some(impact) if matches!(impact.kind, ImpactKind::Pods | ImpactKind::FailedChecks) => {
+            Ratio::ONE
+        }
         // Slow answers, alerts and error lines give no share.
         Some(_) => Ratio::percent(5),
     };

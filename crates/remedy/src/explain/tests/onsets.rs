@@ -32,6 +32,7 @@ impl Fleet {
             object: key("traefik.io", "IngressRoute", "edge"),
             backends: [("rule".to_owned(), [format!("shop/{name}")].into())].into(),
             uses: ["edge/x".to_owned()].into(),
+            entrances: None,
         });
         self
     }
