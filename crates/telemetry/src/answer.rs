@@ -16,6 +16,8 @@ use std::ops::Add as _;
 
 /// Values with their times, oldest first.
 type Values = Vec<(Timestamp, f64)>;
+/// The labels of a series, by name.
+type AllLabels = BTreeMap<String, String>;
 /// Values by namespace, controller and metric.
 type Found<M = Metric, V = Values> = BTreeMap<(String, String, M), V>;
 
@@ -168,6 +170,26 @@ pub(crate) fn label_sets(place: &str, body: &[u8]) -> Result<Vec<BTreeMap<String
     }
     let data: Data = read(place, body)?;
     Ok(data.result.into_iter().map(|row| row.metric).collect())
+}
+
+/// All labels of each series, with its values.
+pub(crate) fn labelled(place: &str, body: &[u8]) -> Result<Vec<(AllLabels, Values)>, Error> {
+    #[derive(Deserialize)]
+    struct Data {
+        result: Vec<Labelled>,
+    }
+    #[derive(Deserialize)]
+    struct Labelled {
+        metric: AllLabels,
+        #[serde(default)]
+        values: Numbers,
+    }
+    let data: Data = read(place, body)?;
+    Ok(data
+        .result
+        .into_iter()
+        .map(|row| (row.metric, row.values.0))
+        .collect())
 }
 
 /// The newest value of each pod, container, claim or node.

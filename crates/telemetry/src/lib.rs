@@ -17,6 +17,7 @@ mod answer;
 mod ask;
 mod attribution;
 mod calls;
+mod checks;
 mod counts;
 mod datadog;
 mod direct;
@@ -38,6 +39,7 @@ mod status;
 mod store;
 
 pub use ask::{Ask, AskError, MAX_ANSWER_BYTES};
+pub use checks::CheckReader;
 pub use counts::CountReader;
 pub use datadog::Datadog;
 pub use direct::{Credentials, direct};

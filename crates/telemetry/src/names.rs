@@ -6,6 +6,7 @@
 use crate::answer::{label_sets, label_values};
 use crate::ask::escaped;
 use crate::attribution::TARGET_INFO;
+use crate::checks::CHECK_METRICS;
 use crate::error::Error;
 use crate::family::Family;
 use crate::io::IO_SOURCES;
@@ -102,6 +103,7 @@ fn pattern() -> String {
             .iter()
             .flat_map(|proxy| [proxy.heartbeat, proxy.requests]),
     );
+    stems.extend(CHECK_METRICS);
     stems.extend(LIMITS.map(|(name, _)| name));
     stems.extend(IO_SOURCES.iter().flat_map(|source| source.counters));
     stems.extend(CALL_SOURCES.iter().filter_map(|calls| calls.failures));

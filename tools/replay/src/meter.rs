@@ -13,13 +13,14 @@ use regraft_model::config::MetricsSpec;
 use regraft_model::measure::SCRAPES;
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_plays::{CLUSTER, Series};
-use regraft_telemetry::{AskError, CountReader, Prometheus, Range};
+use regraft_telemetry::{AskError, CheckReader, CountReader, Prometheus, Range};
 
 pub(crate) struct Meter {
     pub(crate) service: Prometheus,
     pub(crate) spec: MetricsSpec,
     pub(crate) namespaces: BTreeSet<String>,
     counts: CountReader,
+    checks: CheckReader,
     pub(crate) counted_closely: BTreeSet<String>,
     pub(crate) focus: BTreeSet<ObjectKey>,
     /// The looks so far, and the time of the next.
@@ -43,6 +44,7 @@ impl Meter {
             namespaces: BTreeSet::new(),
             focus: BTreeSet::new(),
             counts: CountReader::default(),
+            checks: CheckReader::default(),
             counted_closely: BTreeSet::new(),
             looks: 0,
             due: Timestamp::default(),
@@ -75,6 +77,14 @@ impl Meter {
                 spec: spec.clone(),
                 series,
             });
+            let reading = block_on(self.checks.read(&self.service, now))?;
+            if !reading.is_empty() {
+                events.push(Event::Checked {
+                    cluster: CLUSTER.into(),
+                    spec: spec.clone(),
+                    reading,
+                });
+            }
         }
         if !self.focus.is_empty() {
             let samples = block_on(self.service.pods(&self.focus, range))?;

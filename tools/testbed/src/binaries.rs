@@ -21,6 +21,8 @@ pub enum Binary {
     Promtool,
     /// The server that takes alerts and silences.
     Alertmanager,
+    /// The program that runs checks for Prometheus.
+    BlackboxExporter,
     /// The agent of a real node.
     Kubelet,
     /// Its container runtime, among the programs that belong to it.
@@ -78,6 +80,7 @@ impl Binary {
             Self::Prometheus => ("prometheus", "REGRAFT_PROMETHEUS"),
             Self::Promtool => ("promtool", "REGRAFT_PROMTOOL"),
             Self::Alertmanager => ("alertmanager", "REGRAFT_ALERTMANAGER"),
+            Self::BlackboxExporter => ("blackbox-exporter", "REGRAFT_BLACKBOX_EXPORTER"),
             Self::Kubelet => ("kubelet", "REGRAFT_KUBELET"),
             Self::Containerd => ("containerd", "REGRAFT_CONTAINERD"),
             Self::KubeProxy => ("kube-proxy", "REGRAFT_KUBE_PROXY"),

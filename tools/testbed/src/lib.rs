@@ -6,6 +6,7 @@
 //!          ├─ RealCluster    a control plane with real kubelets and real containers, in namespaces of its own
 //!          ├─ Prometheus     metrics of the pods that KWOK plays; Load gives them requests, Past a history
 //!          ├─ Alertmanager   takes alerts and silences, and notifies nobody
+//!          ├─ BlackboxExporter  runs the checks that Prometheus asks for
 //!          ├─ Collector      turns traces into span metrics
 //!          ├─ OpenSearch     a store of logs
 //!          ├─ GitServer      bare repository behind http (git http-backend), holdable pushes
@@ -29,6 +30,7 @@ mod addon;
 pub mod alertmanager;
 pub mod alongside;
 mod binaries;
+mod blackbox;
 mod chain;
 pub mod charts;
 mod clock;
@@ -66,6 +68,7 @@ mod webhook;
 pub use addon::Addon;
 pub use alertmanager::Alertmanager;
 pub use binaries::{Binary, builder, checkout};
+pub use blackbox::BlackboxExporter;
 pub use chain::Chain;
 pub use clock::{Stopwatch, unix_time_ms, unix_time_s};
 pub use collector::Collector;

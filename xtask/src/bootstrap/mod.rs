@@ -5,6 +5,7 @@
 
 mod actionlint;
 mod alertmanager;
+mod blackbox;
 mod builder;
 mod cache;
 mod cargo_tools;

@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::ValueEnum;
 
 use super::{
-    Deployer, Prepared, alertmanager, builder, controlplane, counterparts, dashboard, gitea, helm,
-    node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, sshd,
+    Deployer, Prepared, alertmanager, blackbox, builder, controlplane, counterparts, dashboard,
+    gitea, helm, node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, sshd,
 };
 use crate::workspace::Workspace;
 
@@ -24,6 +24,7 @@ pub(crate) enum Part {
     Helm,
     Sshd,
     Alertmanager,
+    BlackboxExporter,
     Gitea,
     Kafka,
     Mail,
@@ -119,6 +120,7 @@ impl Part {
             Self::Helm => helm::find(workspace),
             Self::Sshd => sshd::find(workspace),
             Self::Alertmanager => alertmanager::find(workspace),
+            Self::BlackboxExporter => blackbox::find(workspace),
             Self::Gitea => gitea::find(workspace),
             Self::Kafka => receivers::kafka(workspace),
             Self::Mail => receivers::mail(workspace),

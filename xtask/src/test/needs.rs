@@ -49,6 +49,7 @@ const PARTS: &[(Part, &[&str])] = &[
         Part::Prometheus,
         &[
             "node/healing::backtest",
+            "node/healing::checks",
             "node/healing::disks",
             "node/healing::kyverno",
             "node/healing::metrics",
@@ -105,6 +106,10 @@ const PARTS: &[(Part, &[&str])] = &[
             "node/people::web::single::people_sign_in",
             "node/alongside::delivery::promotion",
         ],
+    ),
+    (
+        Part::BlackboxExporter,
+        &["node/healing::checks::a_failing_probe"],
     ),
     (Part::Dex, &["node/people::web::dex"]),
     (Part::Kafka, &["notify/telling::servers"]),
@@ -213,6 +218,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/chart::cluster",
     "node/examples::alongside",
     "node/healing::admission::an_unanswered",
+    "node/healing::checks",
     "node/healing::datadog",
     "node/healing::disks",
     "node/healing::kyverno",

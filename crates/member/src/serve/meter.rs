@@ -21,8 +21,8 @@ use regraft_model::time::{Seconds, Timestamp};
 use regraft_process::clock;
 use regraft_process::failure::chain;
 use regraft_telemetry::{
-    Ask, AskError, Credentials, Datadog, Error, Found, Prometheus, Range, Store, choose, direct,
-    discover, resource_metrics,
+    Ask, AskError, CheckReader, Credentials, Datadog, Error, Found, Prometheus, Range,
+    Store, choose, direct, discover, resource_metrics,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -130,6 +130,7 @@ impl Meter {
             source: None,
             is_in_doubt: false,
             has_calls_baseline: false,
+            checks: CheckReader::default(),
             place: String::new(),
             backfill: Backfill::new(recipient, back),
         };
@@ -213,6 +214,7 @@ struct Reader {
     is_in_doubt: bool,
     /// Whether it has asked for earlier calls.
     has_calls_baseline: bool,
+    checks: CheckReader,
     /// What it is, for people.
     place: String,
     backfill: Backfill,
@@ -245,7 +247,8 @@ impl Reader {
         // Neither calls nor custom metrics hold up anything else.
         let own = if outcome.is_ok() {
             let calls = self.read_calls().await;
-            self.read_own().await.and(calls).err()
+            let checks = self.read_checks().await;
+            self.read_own().await.and(calls).and(checks).err()
         } else {
             None
         };
@@ -416,6 +419,25 @@ impl Reader {
                     series,
                 })
                 .await;
+        }
+        Ok(())
+    }
+
+    /// Reads the runs of synthetic checks.
+    async fn read_checks(&mut self) -> Result<(), String> {
+        let Some(Source::Service(service)) = &self.source else {
+            return Ok(());
+        };
+        let reading = self.checks.read(service, clock::now()).await;
+        let reading = reading
+            .map_err(|error| format!("cannot read the results of synthetic checks: {error}"))?;
+        if !reading.is_empty() {
+            let event = Event::Checked {
+                cluster: self.cluster.clone(),
+                spec: self.spec.clone(),
+                reading,
+            };
+            self.engine.tell(event).await;
         }
         Ok(())
     }

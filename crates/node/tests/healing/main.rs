@@ -8,6 +8,7 @@
 
 mod admission;
 mod backtest;
+mod checks;
 mod datadog;
 mod disks;
 mod kyverno;

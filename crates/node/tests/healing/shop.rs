@@ -120,10 +120,15 @@ impl Shop {
 
     /// Releases `web:2`, and waits until regraft has verified its revert.
     pub(crate) fn a_bad_release_is_reverted(&self) -> Value {
+        self.a_bad_release_is_reverted_for("HighErrorRate")
+    }
+
+    /// The same with an incident of any class.
+    pub(crate) fn a_bad_release_is_reverted_for(&self, class: &str) -> Value {
         let good = self.file(WEB);
         self.person.replace(WEB, "web:1", "web:2").unwrap();
         self.person.publish("Release web 2").unwrap();
-        let ended = self.incident("HighErrorRate", |it| it["phase"] == "Ended");
+        let ended = self.incident(class, |it| it["phase"] == "Ended");
         assert_eq!(ended["outcome"]["kind"], "Verified", "{ended:#}");
         assert_eq!(self.file(WEB), good);
         ended
