@@ -34,6 +34,14 @@ pub enum AskError {
         /// Why, for people, without credentials.
         reason: String,
     },
+    /// No way to a discovered service works.
+    #[error("{reason}; {next}")]
+    Blocked {
+        /// How the last attempt failed.
+        reason: String,
+        /// What to open or to configure.
+        next: String,
+    },
 }
 
 /// Text as it may stand in a query.

@@ -87,6 +87,8 @@ pub struct Found {
     /// `https:` before the name of a service that speaks TLS, as the API server's proxy reads it.
     scheme: &'static str,
     port: u16,
+    /// The number or the name of the port of its pods. Firewalls see that one.
+    pub(crate) pod_port: String,
     prefix: &'static str,
 }
 
@@ -102,6 +104,20 @@ impl Found {
             ..
         } = self;
         format!("/api/v1/namespaces/{namespace}/services/{scheme}{service}:{port}/proxy{prefix}")
+    }
+
+    /// The same as a URL for the pods of its cluster.
+    pub(crate) fn url(&self) -> String {
+        let scheme = if self.scheme.is_empty() {
+            "http:"
+        } else {
+            self.scheme
+        };
+        let (service, namespace) = (&self.service, &self.namespace);
+        format!(
+            "{scheme}//{service}.{namespace}.svc:{}{}",
+            self.port, self.prefix
+        )
     }
 }
 
@@ -141,6 +157,8 @@ struct Port {
     #[serde(default)]
     name: String,
     port: u16,
+    #[serde(default, rename = "targetPort")]
+    target_port: serde_json::Value,
 }
 
 /// The services with metrics that a cluster has, the best first, asked of its API server.
@@ -236,6 +254,11 @@ impl Product {
                 ""
             },
             port: port.port,
+            pod_port: match &port.target_port {
+                serde_json::Value::String(name) => format!("`{name}`"),
+                serde_json::Value::Number(number) => number.to_string(),
+                _ => port.port.to_string(),
+            },
             prefix: self.prefix,
         })
     }

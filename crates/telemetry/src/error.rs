@@ -41,6 +41,16 @@ pub enum Error {
         /// Why, as far as it is known.
         reason: String,
     },
+    /// No way to a discovered service works.
+    #[error("regraft cannot reach {place}: {reason}; {next}")]
+    Blocked {
+        /// Whom regraft asked.
+        place: String,
+        /// How the last attempt failed.
+        reason: String,
+        /// What to open or to configure.
+        next: String,
+    },
     /// There is more than regraft reads, or the service allows, at once.
     #[error("{place} has too many series for one query; raise its query limits")]
     TooLarge {
@@ -141,6 +151,11 @@ impl Error {
                 place,
                 reason: told(&reason),
             },
+            AskError::Blocked { reason, next } => Self::Blocked {
+                place,
+                reason: told(&reason),
+                next,
+            },
         }
     }
 
@@ -151,6 +166,7 @@ impl Error {
             self,
             Self::TooLarge { .. }
                 | Self::NoAnswer { .. }
+                | Self::Blocked { .. }
                 | Self::Partial { .. }
                 | Self::Refused {
                     status: 400 | 408 | 413 | 422 | 499..,

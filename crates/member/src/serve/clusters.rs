@@ -24,6 +24,7 @@ use regraft_model::packed::Packed;
 use regraft_model::release::InspectRequest;
 use regraft_model::text::{SubjectError, without_repeats};
 use regraft_process::clock;
+use regraft_telemetry::Vantage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -366,6 +367,22 @@ impl Clusters {
             reason: NO_CONNECTION.to_owned(),
         })?;
         cluster.get(path).await
+    }
+
+    /// Whether this member runs in a cluster. Only then does it reach the API server by the name of its Service.
+    pub(super) fn vantage(&self, name: &ClusterName) -> Vantage {
+        let server = locked(&self.links)
+            .get(name)
+            .and_then(|link| url::Url::parse(&link.place.server).ok());
+        let host = server
+            .as_ref()
+            .and_then(url::Url::host_str)
+            .unwrap_or_default();
+        let parts = Vec::from_iter(host.split('.'));
+        match parts[..] {
+            ["kubernetes", "default"] | ["kubernetes", "default", "svc", ..] => Vantage::Inside,
+            _ => Vantage::Outside,
+        }
     }
 
     /// Whether this member works with a cluster.

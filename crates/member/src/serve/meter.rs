@@ -22,7 +22,7 @@ use regraft_process::clock;
 use regraft_process::failure::chain;
 use regraft_telemetry::{
     Ask, AskError, CheckReader, Credentials, Datadog, Error, Found, Prometheus, Range,
-    Store, choose, direct, discover, resource_metrics,
+    ServiceProxy, Store, choose, direct, discover, resource_metrics,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -131,6 +131,7 @@ impl Meter {
             is_in_doubt: false,
             has_calls_baseline: false,
             checks: CheckReader::default(),
+            proxy: ServiceProxy::default(),
             place: String::new(),
             backfill: Backfill::new(recipient, back),
         };
@@ -215,6 +216,7 @@ struct Reader {
     /// Whether it has asked for earlier calls.
     has_calls_baseline: bool,
     checks: CheckReader,
+    proxy: ServiceProxy,
     /// What it is, for people.
     place: String,
     backfill: Backfill,
@@ -506,6 +508,9 @@ impl Reader {
         }
         let api = self.api();
         let found = discover(&api).await.map_err(|error| error.to_string())?;
+        let api = self
+            .proxy
+            .wrap(api, &found, self.clusters.vantage(&self.cluster));
         Ok(match self.best(&api, found).await {
             Some(found) => {
                 let place = found.to_string();

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// Files of values, by their path in the repository. Together they use every template.
-pub(crate) const VARIANTS: [&str; 16] = [
+pub(crate) const VARIANTS: [&str; 17] = [
     "deploy/chart/values.yaml",
     "deploy/manifests/values/three-members.yaml",
     "deploy/manifests/values/one-member.yaml",
@@ -23,13 +23,15 @@ pub(crate) const VARIANTS: [&str; 16] = [
     RECIPES[3],
     RECIPES[4],
     RECIPES[5],
+    RECIPES[6],
 ];
 /// The values of docs/integrate/cloud.md.
-pub(crate) const RECIPES: [&str; 6] = [
+pub(crate) const RECIPES: [&str; 7] = [
     "crates/node/tests/chart/values/cloud/amazon.yaml",
     "crates/node/tests/chart/values/cloud/google.yaml",
     "crates/node/tests/chart/values/cloud/azure.yaml",
     "crates/node/tests/chart/values/cloud/azure-proxy.yaml",
+    "crates/node/tests/chart/values/cloud/openshift-metrics.yaml",
     "crates/node/tests/chart/values/cloud/openshift.yaml",
     "crates/node/tests/chart/values/cloud/google-ingress.yaml",
 ];
