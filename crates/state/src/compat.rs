@@ -72,6 +72,8 @@ pub enum Feature {
     Sight,
     /// A head has the time of its last rewrite, which notifies people. A revert is linked to the next failure of its release.
     Rewrites,
+    /// Failing synthetic checks are an impact, and routes list their hosts and paths.
+    Checks,
 }
 
 impl Feature {
@@ -85,7 +87,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | Rewrites => SIGHT_FORMAT,
+            Sight | Rewrites | Checks => SIGHT_FORMAT,
         }
     }
 }

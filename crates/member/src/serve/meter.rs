@@ -21,8 +21,8 @@ use regraft_model::time::{Seconds, Timestamp};
 use regraft_process::clock;
 use regraft_process::failure::chain;
 use regraft_telemetry::{
-    Ask, AskError, Credentials, Datadog, Error, Found, Prometheus, Range, Store, choose, direct,
-    discover, resource_metrics,
+    Ask, AskError, CheckReader, Credentials, Datadog, Error, Found, Prometheus, Range,
+    ServiceProxy, Store, choose, direct, discover, resource_metrics,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -130,6 +130,8 @@ impl Meter {
             source: None,
             is_in_doubt: false,
             has_calls_baseline: false,
+            checks: CheckReader::default(),
+            proxy: ServiceProxy::default(),
             place: String::new(),
             backfill: Backfill::new(recipient, back),
         };
@@ -213,6 +215,8 @@ struct Reader {
     is_in_doubt: bool,
     /// Whether it has asked for earlier calls.
     has_calls_baseline: bool,
+    checks: CheckReader,
+    proxy: ServiceProxy,
     /// What it is, for people.
     place: String,
     backfill: Backfill,
@@ -245,7 +249,8 @@ impl Reader {
         // Neither calls nor custom metrics hold up anything else.
         let own = if outcome.is_ok() {
             let calls = self.read_calls().await;
-            self.read_own().await.and(calls).err()
+            let checks = self.read_checks().await;
+            self.read_own().await.and(calls).and(checks).err()
         } else {
             None
         };
@@ -420,6 +425,25 @@ impl Reader {
         Ok(())
     }
 
+    /// Reads the runs of synthetic checks.
+    async fn read_checks(&mut self) -> Result<(), String> {
+        let Some(Source::Service(service)) = &self.source else {
+            return Ok(());
+        };
+        let reading = self.checks.read(service, clock::now()).await;
+        let reading = reading
+            .map_err(|error| format!("cannot read the results of synthetic checks: {error}"))?;
+        if !reading.is_empty() {
+            let event = Event::Checked {
+                cluster: self.cluster.clone(),
+                spec: self.spec.clone(),
+                reading,
+            };
+            self.engine.tell(event).await;
+        }
+        Ok(())
+    }
+
     /// Runs people's own queries. A failing one is reported, and the others count.
     async fn read_own(&self) -> Result<(), String> {
         if self.spec.queries.is_empty() {
@@ -484,6 +508,9 @@ impl Reader {
         }
         let api = self.api();
         let found = discover(&api).await.map_err(|error| error.to_string())?;
+        let api = self
+            .proxy
+            .wrap(api, &found, self.clusters.vantage(&self.cluster));
         Ok(match self.best(&api, found).await {
             Some(found) => {
                 let place = found.to_string();
