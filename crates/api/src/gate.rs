@@ -1,6 +1,7 @@
 //! Whether a release may go on to the next stage.
 //!
-//! Guarantees: only the release's own verdict passes it. A later release that replaced it, such as its revert, does not.
+//! Guarantees: only the release's own verdict passes it. A later release that replaced it, such as its revert, does not. Nor
+//! does any release pass a version that has not run.
 
 use crate::history::{Releases, explanation};
 use regraft_model::history::{Release, ReleaseVerdict};
@@ -92,6 +93,11 @@ impl GateQuery {
                     let message = format!("the release is a suspect in incident {id}");
                     (GateResult::Pending, message)
                 }
+                (Some(release), Awaited::Version)
+                    if release.verdict().is_verified() && release.leaves_untried(&self.version) =>
+                {
+                    self.never_ran(release, own)
+                }
                 (Some(release), _) => (self.result(release.verdict()), explanation(release)),
                 (None, Awaited::Commit(_, ahead)) if ahead.contains(cluster) => (
                     GateResult::Inconclusive,
@@ -145,11 +151,27 @@ impl GateQuery {
                 .iter()
                 .any(|change| change.to.is_meant_by(&self.version))
         });
-        let has_fix = running.is_some_and(|release| release.verdict() == ReleaseVerdict::Good);
+        let has_run = |release: &Release| !release.leaves_untried(&self.version);
+        let has_fix = running
+            .is_some_and(|release| release.verdict() == ReleaseVerdict::Good && has_run(release));
         first
             .filter(|release| !has_fix && release.verdict() != ReleaseVerdict::Replaced)
+            .filter(|release| has_run(release) || release.verdict() == ReleaseVerdict::Bad)
             .or(running)
             .or(first)
+    }
+
+    /// The answer for a version that a verified release has left out. `own` has the newest release first.
+    fn never_ran(&self, release: &Release, own: &[Release]) -> (GateResult, String) {
+        let mut deployed = own.iter().take(1);
+        if !deployed.any(|newest| newest.leaves_untried(&self.version)) {
+            let message = "a later release replaced the version before regraft had a result for it";
+            return (GateResult::Inconclusive, message.to_owned());
+        }
+        let message = release
+            .why_untried()
+            .unwrap_or_else(|| "regraft is still verifying the version's first run".to_owned());
+        (GateResult::Pending, message)
     }
 
     fn result(&self, verdict: ReleaseVerdict) -> GateResult {
@@ -167,7 +189,9 @@ impl GateQuery {
 mod tests {
     use super::GateResult::*;
     use super::*;
+    use regraft_model::parked::{ParkedWorkload, Parking};
     use regraft_model::version::Version;
+    use regraft_model::workload::DEPLOYMENT;
 
     /// Each cluster has its tags, oldest first. A tag is also the commit.
     fn check(clusters: &[&[(&str, ReleaseVerdict)]], requires_traffic: bool) -> GateResult {
@@ -220,5 +244,56 @@ mod tests {
             Inconclusive
         );
         assert_eq!(check(&[], false), Inconclusive);
+    }
+
+    /// Oldest first: each release has its tag of `worker`, its verdict, and whether that version has run.
+    fn check_worker(history: &[(&str, ReleaseVerdict, bool)]) -> GateDocument {
+        let mut own: Vec<Release> = Vec::new();
+        for &(tag, result, has_run) in history {
+            let versions = BTreeSet::from_iter(Version::of_image(&format!("worker:{tag}")));
+            let before = own.first().map(|release| release.versions.clone());
+            let mut release = Release {
+                result,
+                versions: before.unwrap_or_default(),
+                ..Release::default()
+            };
+            release.set_versions(&versions);
+            if !has_run {
+                release.untried.extend(versions);
+                release.parked.push(ParkedWorkload {
+                    workload: DEPLOYMENT.key("shop", "worker"),
+                    parking: Parking::ScaledToZero,
+                });
+            }
+            own.insert(0, release);
+        }
+        let mut releases = Releases::default();
+        releases.clusters.insert("eu".into(), own);
+        let query = GateQuery {
+            version: "worker:2".to_owned(),
+            ..GateQuery::default()
+        };
+        query.answer(&Awaited::Version, &releases)
+    }
+
+    #[test]
+    fn no_release_passes_a_version_that_has_not_run() {
+        use ReleaseVerdict::{Bad, Good, Replaced};
+        let result = |history: &[(&str, ReleaseVerdict, bool)]| check_worker(history).result;
+        assert_eq!(result(&[("2", Good, false)]), Pending);
+        assert_eq!(result(&[("2", Good, false), ("2", Good, true)]), Passed);
+        assert_eq!(result(&[("2", Bad, true), ("2", Good, false)]), Failed);
+        assert_eq!(
+            result(&[("2", Good, false), ("3", Good, true)]),
+            Inconclusive
+        );
+        let later = check_worker(&[("2", Replaced, false), ("2", Good, false)]);
+        assert_eq!(
+            (later.result, later.message.as_str()),
+            (
+                Pending,
+                "eu: Deployment worker is scaled to zero, so its newest change has no result until it runs"
+            )
+        );
     }
 }

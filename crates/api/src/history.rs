@@ -228,6 +228,14 @@ fn summary(release: &Release, from_git: Option<&Vec<String>>) -> String {
 
 /// The reason for the verdict on a release.
 pub(crate) fn explanation(release: &Release) -> String {
+    let why_untried = release.why_untried();
+    match (release.verdict(), why_untried) {
+        (ReleaseVerdict::Bad | ReleaseVerdict::Replaced, _) | (_, None) => reason(release),
+        (_, Some(why)) => format!("{}; {why}", reason(release)),
+    }
+}
+
+fn reason(release: &Release) -> String {
     let busiest = release
         .figures
         .iter()

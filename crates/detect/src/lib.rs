@@ -27,6 +27,7 @@ pub mod logs;
 mod memory;
 pub mod nodes;
 pub mod notices;
+mod parking;
 mod parts;
 mod readiness;
 mod release;

@@ -5,8 +5,9 @@
 
 use crate::container::{ContainerStatus, time};
 use crate::evidence;
+use crate::parking::has_only_unready_pods;
 use crate::readiness::{is_down_in_rollout, is_rolled_out};
-use crate::symptom::symptoms;
+use crate::symptom::{not_ready, symptoms};
 use crate::view::{WorkloadView, condition};
 use regraft_model::finding::Template;
 use regraft_model::workload::Status;
@@ -27,6 +28,8 @@ pub struct Release<'a> {
     pub view: WorkloadView<'a>,
     /// None until the inputs are applied.
     applied_at: Option<Timestamp>,
+    /// Whether its first pods should be ready by now.
+    is_start_overdue: bool,
 }
 
 /// Whether ready pods are enough to verify a workload's inputs.
@@ -44,7 +47,11 @@ impl<'a> Release<'a> {
     /// Joins a view with the time at which the workload's inputs were applied.
     #[must_use]
     pub fn new(view: WorkloadView<'a>, applied_at: Option<Timestamp>) -> Self {
-        let mut release = Self { view, applied_at };
+        let mut release = Self {
+            view,
+            applied_at,
+            is_start_overdue: false,
+        };
         if release.view.kind().is_scheduled() {
             let runs = release.runs();
             // A run that never ends keeps all later ones from starting.
@@ -57,12 +64,26 @@ impl<'a> Release<'a> {
         release
     }
 
+    /// The same workload, long after it started with inputs that had never run. Kubernetes sees no rollout in such a start, so
+    /// no progress deadline applies. Without a ready pod, it counts as down.
+    #[must_use]
+    pub fn with_overdue_start(self) -> Self {
+        Self {
+            is_start_overdue: true,
+            ..self
+        }
+    }
+
+    fn hangs_at_start(&self, part: &WorkloadView<'_>) -> bool {
+        self.is_start_overdue && has_only_unready_pods(part)
+    }
+
     /// Whether a rollout has left it without a ready pod.
     #[must_use]
     pub fn is_down_in_rollout(&self) -> bool {
         let parts = self.view.parts();
         let mut serving = parts.iter().filter(|part| !self.is_canary(part));
-        serving.any(is_down_in_rollout)
+        serving.any(|part| is_down_in_rollout(part) || self.hangs_at_start(part))
     }
 
     /// Whether its inputs have proven themselves.
@@ -109,7 +130,11 @@ impl<'a> Release<'a> {
             let counts = |symptom: &Symptom| {
                 symptom.class != FailureClass::NotReady || !self.is_canary(&part)
             };
-            all.extend(symptoms(&part, now).into_iter().filter(counts));
+            let mut found = symptoms(&part, now);
+            if found.is_empty() && self.hangs_at_start(&part) {
+                found.push(not_ready(&part, &Vec::from_iter(part.live_pods()), now));
+            }
+            all.extend(found.into_iter().filter(counts));
         }
         all.iter_mut()
             .for_each(|symptom| symptom.workload.clone_from(&key));

@@ -6,7 +6,7 @@ use crate::readiness::{is_down_in_rollout, lost_readiness};
 use crate::view::{Age, WorkloadView, condition};
 use regraft_model::finding::Template;
 use regraft_model::workload::Status;
-use regraft_model::{FailureClass, Symptom, Timestamp};
+use regraft_model::{FailureClass, Object, Symptom, Timestamp};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -78,13 +78,18 @@ fn unready(view: &WorkloadView<'_>, now: Timestamp) -> Option<Symptom> {
     } else if pods.is_empty() {
         return None;
     }
-    Some(Symptom {
+    Some(not_ready(view, &pods, now))
+}
+
+/// The symptom of these pods, which are not ready.
+pub(crate) fn not_ready(view: &WorkloadView<'_>, pods: &[&Object], now: Timestamp) -> Symptom {
+    Symptom {
         workload: view.workload.key(),
         class: FailureClass::NotReady,
         template: Template::Newest,
         newest_template: Some(view.newest_template()),
-        evidence: evidence::of_unready(view, &pods, now),
-    })
+        evidence: evidence::of_unready(view, pods, now),
+    }
 }
 
 fn failing_containers<'a>(

@@ -295,6 +295,10 @@ pub struct TargetStatus {
     /// The verified inputs that preceded `verified_inputs`, by the workload's key as text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub earlier: BTreeMap<String, EarlierInputs>,
+    /// The inputs that came while their workloads were parked, by the workload's key as text. `verified_inputs` may have them
+    /// too, although they have not run; since format 6.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub untried: BTreeMap<String, crate::parked::Untried>,
     /// Unhealthy workloads, by their key as text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub troubles: BTreeMap<String, Trouble>,

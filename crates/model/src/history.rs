@@ -1,5 +1,6 @@
 //! A release is one change of an application's inputs that reached one cluster. All of this is recorded since format 5.
 
+use crate::parked::ParkedWorkload;
 use crate::text::counted;
 use crate::version::{Version, VersionChange};
 use crate::{IncidentId, RepositoryName, Revision, Timestamp, TreeId, words};
@@ -41,6 +42,13 @@ pub struct Release {
     /// Its workloads before and after it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub figures: Vec<Comparison>,
+    /// The versions that its verdict leaves out, because they have not run. An earlier release may have brought them; since
+    /// format 6, as the next.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untried: Vec<Version>,
+    /// The first workloads that keep those versions, or its own changes, from running.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub parked: Vec<ParkedWorkload>,
     /// All versions that run. Only the status has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<Version>,
@@ -127,6 +135,29 @@ impl Release {
         self.blame
             .as_ref()
             .map_or(self.result, |_| ReleaseVerdict::Bad)
+    }
+
+    /// Whether the version `NAME:TAG` is deployed with it, and has not run.
+    #[must_use]
+    pub fn leaves_untried(&self, version: &str) -> bool {
+        let mut untried = self.untried.iter();
+        untried.any(|untried| untried.is_meant_by(version))
+    }
+
+    /// Says which of its workloads do not run; none if all that matter do.
+    #[must_use]
+    pub fn why_untried(&self) -> Option<String> {
+        let parked = Vec::from_iter(self.parked.iter().map(ToString::to_string));
+        match parked.as_slice() {
+            [] => None,
+            [only] => Some(format!(
+                "{only}, so its newest change has no result until it runs"
+            )),
+            all => Some(format!(
+                "{}, so their newest changes have no result until they run",
+                all.join(" and ")
+            )),
+        }
     }
 
     /// The revision whose author answers for it.

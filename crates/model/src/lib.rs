@@ -44,6 +44,7 @@ pub mod order;
 pub mod owner;
 pub mod ownership;
 pub mod packed;
+pub mod parked;
 pub mod plan;
 pub mod playbook;
 pub mod problem;

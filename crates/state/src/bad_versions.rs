@@ -90,9 +90,10 @@ fn mark_all<'a>(
     Ok(())
 }
 
-/// Weakens the marks of the versions that a good release has brought.
+/// Weakens the marks of the versions that a good release has brought, and that have run.
 pub(crate) fn weaken(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
-    for change in &release.changes {
+    let changes = release.changes.iter();
+    for change in changes.filter(|change| !release.untried.contains(&change.to)) {
         let key = table::bad_version(&change.to);
         if let Some(mark) = transaction.get::<BadVersion>(&key)? {
             transaction.put(

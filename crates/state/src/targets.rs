@@ -71,6 +71,7 @@ pub(crate) fn forget(
             (status.applied, status.verified, status.unfinished) = (None, None, None);
             status.verified_inputs.clear();
             status.earlier.clear();
+            status.untried.clear();
             status.releases.clear();
             status
                 .release

@@ -218,7 +218,7 @@ pub(super) fn recent_changes(target: Target<'_>, before: &TargetStatus) -> Vec<O
     changes.filter(is_recent).cloned().collect()
 }
 
-fn short(digest: Option<&String>) -> &str {
+pub(super) fn short(digest: Option<&String>) -> &str {
     digest.map_or("", |digest| digest.get(..DIGEST_CHARS).unwrap_or(digest))
 }
 

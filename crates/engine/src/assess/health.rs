@@ -618,6 +618,9 @@ pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &st
                 .map_or(Change::Unknown, |_| Change::Changed)
         }
         _ if status.unsettled.unverified.contains(&key) => Change::Unknown,
+        _ if let Some(untried) = status.untried.get(&key) => {
+            super::untried::change_of(untried, inputs)
+        }
         (Some(_), Some(verified)) if verified == inputs => Change::Unchanged,
         // The inputs before the newest verified ones were verified too.
         (Some(_), _) if earlier.is_some_and(|earlier| earlier.inputs == inputs) => {

@@ -22,6 +22,7 @@ mod traffic;
 pub(crate) mod tree;
 mod trouble;
 mod unsettled;
+mod untried;
 mod verified;
 
 pub use objects::ObjectHealth;
@@ -117,6 +118,7 @@ impl Assessor {
             verified_by: before.verified_by,
             verified_inputs: before.verified_inputs.clone(),
             earlier: before.earlier.clone(),
+            untried: before.untried.clone(),
             troubles: before.troubles.clone(),
             unsettled: Unsettled {
                 others_well_since: None,
@@ -183,7 +185,11 @@ impl Assessor {
         }
         status.was_well = !status.is_seen() && (before.was_well || is_well(before));
         crate::compat::downgrade_status(target.state, &mut status);
+        if let Some(at) = untried::observe(target, before, &mut status) {
+            out.queue.add_at(target.key, at);
+        }
         self.verify_and_schedule(target, &mut status, well_before, out);
+        untried::settle(&mut status);
         if target.state.supports(Feature::History) {
             release::follow(target, &mut status, &changed);
         }

@@ -98,7 +98,10 @@ impl HealthContext<'_> {
         };
         let verified = status.verified_inputs.get(&key.to_string());
         let applied = proofs.track(&key, (&wanted.inputs, verified), now, self.served_before());
-        let release = Release::new(self.observed.view_of(workload), applied.at);
+        let mut release = Release::new(self.observed.view_of(workload), applied.at);
+        if super::untried::is_overdue(status, &key, &self.application.policy, self.now) {
+            release = release.with_overdue_start();
+        }
         let proof = release.proof();
         let is_new = change_of(status, &key, &wanted.inputs) == Change::Changed;
         if let Some(at) = applied.at

@@ -4,7 +4,7 @@
 
 use super::figures::figures;
 use crate::metrics::workloads;
-use crate::{Rendered, Target};
+use crate::{Feature, Rendered, Target};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
 use regraft_model::impact::{ImpactKind, ImpactStage, VerifiedBy};
@@ -80,7 +80,12 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
     if is_pending {
         measure(target, rendered, &mut release);
     }
-    if is_verified && has_served(status, rendered, &release) {
+    let has_not_run = if target.state.supports(Feature::Sight) {
+        super::untried::follow_release(status, rendered, &mut release, may_have_changed)
+    } else {
+        !release.changes.is_empty() && is_scaled_to_zero(rendered)
+    };
+    if is_verified && !has_not_run && has_served(status, &release) {
         let evidence = status.verified_by.filter(|_| !is_scaled_to_zero(rendered));
         release.result = verdict(target, &release, evidence);
     }
@@ -147,7 +152,12 @@ fn begin(
     let mut figures = Vec::from_iter(compared.map(compare));
     figures.sort_by_key(|comparison| std::cmp::Reverse(comparison.before.requests));
     figures.truncate(MAX_WORKLOADS);
+    let mut untried = previous.untried;
+    if previous.result == ReleaseVerdict::Pending && target.state.supports(Feature::Sight) {
+        untried.extend(previous.changes.into_iter().map(|change| change.to));
+    }
     let mut release = Release {
+        untried,
         number: previous.number + 1,
         repository,
         revision: commit(target, applied),
@@ -230,8 +240,8 @@ fn measure(target: Target<'_>, rendered: &Rendered, release: &mut Release) {
     }
 }
 
-/// A verification also passes a revision that has always failed, and a version that no pod runs.
-fn has_served(status: &TargetStatus, rendered: &Rendered, release: &Release) -> bool {
+/// A verification also passes a revision that has always failed.
+fn has_served(status: &TargetStatus, release: &Release) -> bool {
     let mut impacts = status
         .traffic
         .services
@@ -242,7 +252,7 @@ fn has_served(status: &TargetStatus, rendered: &Rendered, release: &Release) -> 
         || release.figures.iter().any(|Comparison { after, .. }| {
             after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
         });
-    !fails && (release.changes.is_empty() || !is_scaled_to_zero(rendered))
+    !fails
 }
 
 fn is_scaled_to_zero(rendered: &Rendered) -> bool {

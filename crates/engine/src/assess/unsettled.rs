@@ -152,7 +152,10 @@ pub(crate) fn recovered_since(findings: &[Finding], status: &TargetStatus) -> Op
 }
 
 /// Since when these workloads, and all that are not unsettled, are well.
-fn well_since_with(workloads: &BTreeSet<String>, status: &TargetStatus) -> Option<Timestamp> {
+pub(super) fn well_since_with(
+    workloads: &BTreeSet<String>,
+    status: &TargetStatus,
+) -> Option<Timestamp> {
     let unsettled = &status.unsettled;
     let are_all_settled = !workloads.is_empty() && workloads.is_disjoint(&unsettled.workloads);
     let others = unsettled.others_well_since.filter(|_| are_all_settled);
