@@ -233,8 +233,17 @@ fn check_documents(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violat
             .collect()
     };
     let (after, tip, base) = (objects(&after), objects(tip), objects(base));
-    let is_kept =
-        |key: &ObjectKey| after.get(key) == tip.get(key) || after.get(key) == base.get(key);
+    // A workload that had no replicas keeps those of the tip.
+    let is_restarted = |key: &ObjectKey| {
+        let mut stopped = after.get(key)?.clone();
+        *stopped.0.pointer_mut(key.workload_kind().replicas)? = Value::from(0);
+        Some(base.get(key) == Some(&stopped))
+    };
+    let is_kept = |key: &ObjectKey| {
+        after.get(key) == tip.get(key)
+            || after.get(key) == base.get(key)
+            || is_restarted(key) == Some(true)
+    };
     let all_there = after.keys().eq(tip.keys()) && after.keys().all(is_kept);
     (!all_there).then_some(not_restored).flatten()
 }
@@ -275,7 +284,8 @@ fn check_coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
         let is_shared = foreign.iter().any(|(_, other)| other == path);
         // The files of a parent also define its other children.
         let may_be_foreign = case.application.deployer.is_some();
-        if !same_file(base, tip, path) && !is_shared && !may_be_foreign {
+        let may_keep_replicas = || crate::parked::was_scaled_to_zero(case, &repaired(case));
+        if !same_file(base, tip, path) && !is_shared && !may_be_foreign && !may_keep_replicas() {
             found.push(Violation::LeftUnrestored((*path).to_owned()));
         }
     }

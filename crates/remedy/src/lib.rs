@@ -34,6 +34,7 @@ mod message;
 mod nodes;
 pub mod operation;
 mod options;
+mod parked;
 mod partial;
 mod pipeline;
 mod record;

@@ -226,7 +226,7 @@ pub(crate) fn admissible_part<'a>(case: &Case<'a>, whole: Revert<'a>) -> Result<
 }
 
 /// The edits without some of their hunks and files: without one, without two, and then each by itself.
-fn parts_of(case: &Case<'_>, edits: &[Edit]) -> Vec<Vec<Edit>> {
+pub(crate) fn parts_of(case: &Case<'_>, edits: &[Edit]) -> Vec<Vec<Edit>> {
     let divided = Vec::from_iter(edits.iter().map(|edit| divide_by(case, edit, keyed_hunks)));
     let sizes = divided
         .iter()
@@ -353,7 +353,7 @@ fn without_hunks_of(
 }
 
 /// The objects after edits; none if they do not build, or change more of `.regraft/` than build options.
-fn build(case: &Case<'_>, edits: &[Edit]) -> Result<Option<Rendered>, Stop> {
+pub(crate) fn build(case: &Case<'_>, edits: &[Edit]) -> Result<Option<Rendered>, Stop> {
     let files = case.after(edits)?;
     let reconfigures = case.trial(edits).is_ok_and(|trial| trial.reconfigures);
     Ok(history::render(case.application, &files)

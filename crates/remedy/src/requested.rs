@@ -22,7 +22,14 @@ pub fn last_good_revision<'a>(
 ) -> Option<Revision> {
     let verified = statuses.flat_map(|status| {
         let earlier = status.earlier.values().map(|earlier| &earlier.verified);
-        status.verified.iter().chain(earlier)
+        // Later revisions have inputs of a failing workload that never ran well.
+        let untried = status.untried.iter();
+        let failing = untried.filter(|(workload, _)| status.troubles.contains_key(*workload));
+        let last_good = failing
+            .filter_map(|(_, untried)| Some(&untried.last_good.as_ref()?.verified))
+            .min_by_key(|inputs| inputs.at);
+        let all = status.verified.iter().chain(earlier).chain(last_good);
+        all.filter(move |inputs| last_good.is_none_or(|good| inputs.at <= good.at))
     });
     let others = verified.filter(|inputs: &&AppliedInputs| !skipped.contains(&&inputs.tree));
     Some(others.max_by_key(|inputs| inputs.at)?.revision.clone())

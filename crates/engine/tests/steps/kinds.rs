@@ -190,9 +190,16 @@ fn ended(result: &str) -> Value {
     json!({"conditions": [{"type": result, "status": "True", "reason": "BackoffLimitExceeded"}]})
 }
 
-fn changed_cron_job() -> Services {
+/// Its first version has run, so a revert may restore it.
+fn working_cron_job() -> Services {
     let mut shop = shop(cron_job(1));
-    run(&mut shop, "report-1", ended("Complete"));
+    run(&mut shop, "report-0", ended("Complete"));
+    shop.wait(1);
+    shop
+}
+
+fn changed_cron_job() -> Services {
+    let mut shop = working_cron_job();
     shop.push(&[("web", cron_job(2))]);
     shop
 }
@@ -241,8 +248,39 @@ fn a_rare_job_is_verified_after_rollout_wait_and_still_reverted_if_its_first_run
 }
 
 #[test]
-fn a_run_that_began_before_a_commit_does_not_speak_for_it() {
+fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes_the_old_version() {
+    let suspended =
+        |version| cron_job(version).replace("  schedule:", "  suspend: true\n  schedule:");
+    let verdict = |shop: &Services| shop.status().release.unwrap().result;
+    let mut shop = working_cron_job();
+    shop.push(&[("web", suspended(1))]);
+    shop.wait(30);
+    assert!(verdict(&shop).is_verified());
+    shop.push(&[("web", suspended(2))]);
+    shop.wait(30);
+    assert!(is_verified(&shop) && !verdict(&shop).is_verified());
+    shop.push(&[("web", cron_job(2))]);
+    shop.wait(90);
+    shop.advance(2 * 24 * 3_600_000);
+    shop.wait(90);
+    assert!(is_verified(&shop) && !verdict(&shop).is_verified());
+    run(&mut shop, "report-2", ended("Failed"));
+    check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
+}
+
+#[test]
+fn a_job_that_has_never_succeeded_has_no_version_to_go_back_to() {
     let mut shop = shop(cron_job(1));
+    shop.push(&[("web", cron_job(2))]);
+    run(&mut shop, "report-2", ended("Failed"));
+    shop.until(|world| !world.pages.is_empty());
+    assert_contains(&shop.pages[0].1, "was never verified");
+    assert!(shop.git.requests.is_empty());
+}
+
+#[test]
+fn a_run_that_began_before_a_commit_does_not_speak_for_it() {
+    let mut shop = working_cron_job();
     let began = shop.time();
     shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
@@ -274,7 +312,7 @@ fn a_job_that_fails_after_it_has_succeeded_with_a_commit_gets_a_proposal() {
 
 #[test]
 fn a_job_that_already_failed_pages_and_its_next_commit_is_not_reverted_unasked() {
-    let mut shop = shop(cron_job(1));
+    let mut shop = working_cron_job();
     run(&mut shop, "report-1", ended("Failed"));
     shop.until(|world| !world.pages.is_empty());
     shop.push(&[("web", cron_job(2))]);
@@ -295,6 +333,11 @@ fn without_the_right_to_watch_jobs_the_status_of_the_cron_job_shows_a_failed_run
         reason: "forbidden".to_owned(),
     })));
     let succeeded = shop.time();
+    shop.patch(
+        "report",
+        &json!({"status": {"lastSuccessfulTime": succeeded}}),
+    );
+    shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
     shop.wait(1);
     let status = json!({"lastSuccessfulTime": succeeded, "lastScheduleTime": shop.time()});

@@ -36,6 +36,7 @@ mod nodes;
 mod operations;
 mod order;
 mod outages;
+mod parked;
 mod proposals;
 mod reads;
 mod releases;

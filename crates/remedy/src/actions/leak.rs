@@ -62,6 +62,15 @@ fn inputs_before(
     rolled_out_at: Timestamp,
 ) -> Option<EarlierInputs> {
     let key = workload.to_string();
+    if let Some(untried) = status.untried.get(&key) {
+        let good = untried.last_good.clone();
+        return good
+            .filter(|good| !good.inputs.is_empty() && good.inputs != untried.inputs)
+            .map(|good| EarlierInputs {
+                until: untried.since,
+                ..good
+            });
+    }
     let (applied, verified) = (status.applied.as_ref()?, status.verified.as_ref()?);
     if applied.tree == verified.tree || rolled_out_at.plus(MAX_CLOCK_SKEW) < applied.at {
         return status.earlier.get(&key).cloned();

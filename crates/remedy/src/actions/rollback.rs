@@ -5,6 +5,7 @@ use crate::case::{Case, Decision, Stop};
 use crate::explain::{Verdict, explain};
 use crate::guards;
 use crate::history::InputHistory;
+use crate::parked::keep_replicas;
 use crate::partial::admissible_part;
 use crate::pipeline::{self, Change, held_back, stopped};
 use crate::revert::{self, Revert, short_revisions};
@@ -50,6 +51,7 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
     if !guards::all_pass(&results) {
         return held_back(results);
     }
+    let revert = revert.and_then(|revert| keep_replicas(case, revert));
     match revert.and_then(|revert| admissible_part(case, revert)) {
         Ok(revert) => pipeline::run(case, Change::of_revert(case, &states, &revert), results),
         Err(stop) => stopped(stop, results),

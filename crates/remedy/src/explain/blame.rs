@@ -85,8 +85,11 @@ fn no_commit_to_blame(case: &Case<'_>) -> Stop {
     if let Some((cluster, finding)) = unknown {
         let workload = &finding.symptom.workload;
         let status = status(case, cluster);
-        if status.is_some_and(|status| status.unsettled.unverified.contains(&workload.to_string()))
-        {
+        let name = workload.to_string();
+        if status.is_some_and(|status| {
+            status.unsettled.unverified.contains(&name)
+                || (status.verified.is_some() && status.untried.contains_key(&name))
+        }) {
             let message = format!(
                 "{workload} was never verified in {cluster}, so it has no revision to roll back to; fix it with a commit"
             );

@@ -14,6 +14,11 @@ pub fn last_working(status: Option<&TargetStatus>, finding: &Finding) -> Option<
             at: Default::default(),
         });
     }
+    let workload = finding.symptom.workload.to_string();
+    if let Some(untried) = status.and_then(|status| status.untried.get(&workload)) {
+        // The verified revision, and any release since, may have inputs that never ran.
+        return Some(untried.last_good.as_ref()?.verified.clone());
+    }
     match &finding.outage {
         Some(blame) => blame.restores.clone(),
         None if finding.symptom.class.is_measured() => None,

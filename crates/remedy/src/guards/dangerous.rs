@@ -56,6 +56,7 @@ fn changed_fields(action: &Action) -> String {
 /// configuration.
 fn of_revert(case: &Case<'_>, revert: &Revert<'_>) -> GuardResult {
     let mut dangers = dangers(&revert.objects);
+    dangers.extend(crate::parked::dangers(case, revert));
     if revert.mixes_releases {
         dangers.insert(0, MIXES_RELEASES.to_owned());
     }
