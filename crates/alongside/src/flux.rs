@@ -1,9 +1,8 @@
 //! Flux's Kustomizations and HelmReleases, and Flux Operator's ResourceSets.
 
 use crate::kinds::{self, FLUX_SOURCES, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET};
-use crate::unit::{
-    Hook, MAX_HISTORY, Phase, Source, Spec, Status, commit_in, named, obstacle, quoted,
-};
+use crate::quote::quoted;
+use crate::unit::{Hook, MAX_HISTORY, Phase, Source, Spec, Status, commit_in, named, obstacle};
 use crate::{first_of, items, resolved, text};
 use regraft_model::deployer::{Folder, Obstacle, ObstacleKind};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
@@ -93,10 +92,8 @@ fn kustomization_status(object: &Object) -> Status {
         attempt: attempt(attempted, &[&ready["observedGeneration"]]),
         applied_at: applied_at(object, "firstReconciled"),
         delay: wait.or_else(|| dependency(object)),
-        terminable: None,
-        unpruned: None,
-        hook: None,
         history: history(object),
+        ..Status::default()
     }
 }
 

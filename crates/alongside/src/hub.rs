@@ -151,8 +151,11 @@ impl Hub {
         self.others.insert(key, object.clone()) != Some(object)
     }
 
-    fn insert(&mut self, unit: Unit) -> News {
+    fn insert(&mut self, mut unit: Unit) -> News {
         let known = self.unit(&unit.key);
+        if let Some(known) = known {
+            unit.keep_objects_of(known);
+        }
         if known == Some(&unit) {
             return News::default();
         }

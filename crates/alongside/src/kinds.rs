@@ -39,7 +39,11 @@ pub(crate) const GIT_REPOSITORY: Kind = row(FLUX_SOURCES, "GitRepository", FLUX_
 pub(crate) const OCI_REPOSITORY: Kind = row(FLUX_SOURCES, "OCIRepository", FLUX_SOURCE);
 pub(crate) const HELM_REPOSITORY: Kind = row(FLUX_SOURCES, "HelmRepository", &["spec.url"]);
 pub(crate) const HELM_CHART: Kind = row(FLUX_SOURCES, "HelmChart", &["spec"]);
-pub(crate) const EXTERNAL_ARTIFACT: Kind = row(FLUX_SOURCES, "ExternalArtifact", FLUX_SOURCE);
+pub(crate) const EXTERNAL_ARTIFACT: Kind = row(
+    FLUX_SOURCES,
+    "ExternalArtifact",
+    &["metadata.labels", "spec"],
+);
 pub(crate) const ARTIFACT_GENERATOR: Kind = row(
     "source.extensions.fluxcd.io",
     "ArtifactGenerator",
@@ -114,6 +118,7 @@ const ARGO_APPLICATION: &[&str] = &[
     "status.resources",
     "status.sourceHydrator",
     "status.sourceType",
+    "status.sourceTypes",
     "status.sync",
 ];
 

@@ -10,6 +10,7 @@
 //! cluster or a repository itself.
 
 mod argocd;
+mod artifacts;
 pub mod definition;
 mod flux;
 mod hub;
@@ -20,6 +21,7 @@ mod nudges;
 mod obstacles;
 mod places;
 mod previews;
+mod quote;
 mod read;
 mod settings;
 #[cfg(test)]
@@ -27,6 +29,7 @@ mod tests;
 mod unit;
 pub mod url;
 
+pub use argocd::Promotion;
 pub use flux::labelled_owner;
 pub use hub::{Hub, News};
 pub use names::application_name;

@@ -1,5 +1,6 @@
 //! The live objects that a recipe holds: a unit, and the sets and parents that define it.
 
+use crate::artifacts::{Generated, OVERLAYS, Overlays};
 use crate::definition::{Definition, generators};
 use crate::flux::source_key;
 use crate::kinds::{APPLICATION, HELM_CHART};
@@ -97,6 +98,14 @@ impl Hub {
             versions: unit.spec.versions.clone(),
             has_values: unit.spec.has_values,
         };
+        if let Some(Generated { overlays, .. }) = self.generated(unit)
+            && overlays != Overlays::default()
+            && let Some(artifact) = link.sources.last_mut()
+        {
+            let mut object = parsed(artifact).0;
+            object[OVERLAYS] = json!(overlays);
+            *artifact = object.to_string().into();
+        }
         match self.source(unit) {
             Some(place) if place.origin.is_same(origin) => link.paths = place.recipe.source.paths,
             Some(Place {
@@ -143,6 +152,9 @@ pub(crate) fn text_of(object: &Object) -> Arc<str> {
     if status["sourceType"] == "Plugin" || status["exportedInputs"].is_array() {
         kept["status"] =
             json!({"sourceType": status["sourceType"], "exportedInputs": status["exportedInputs"]});
+    }
+    if argocd::has_oci_manifests(object) {
+        kept["status"]["hasOciManifests"] = true.into();
     }
     kept.to_string().into()
 }

@@ -3,7 +3,8 @@
 use crate::argocd::IN_CLUSTER;
 use crate::flux::condition;
 use crate::kinds::{APP_PROJECT, GIT_REPOSITORY};
-use crate::unit::{named, obstacle, quoted};
+use crate::quote::quoted;
+use crate::unit::{named, obstacle};
 use crate::{Hub, Unit, first_of, items, matches, text};
 use regraft_model::deployer::Obstacle;
 use regraft_model::deployer::ObstacleKind::{Delay, HandsOff, NeedsPerson};

@@ -1,12 +1,9 @@
 //! Follows a unit through its sources and parents to the files in Git.
 
-use crate::flux::source_key;
-use crate::kinds::{
-    ARTIFACT_GENERATOR, EXTERNAL_ARTIFACT, GIT_REPOSITORY, HELM_RELEASE, OCI_REPOSITORY,
-};
+use crate::kinds::{EXTERNAL_ARTIFACT, GIT_REPOSITORY, HELM_RELEASE, OCI_REPOSITORY};
 use crate::lineage::{file_generators, generator_origin};
 use crate::unit::{Origin, Running, Source, commit_in};
-use crate::{Hub, Phase, Unit, first_of, items, resolved, text};
+use crate::{Hub, Phase, Unit, first_of, text};
 use regraft_model::deployer::{Recipe, Side};
 use regraft_model::{Object, Timestamp};
 use std::collections::BTreeMap;
@@ -97,13 +94,10 @@ impl Hub {
         let Source::Flux(key) = &unit.spec.source else {
             return None;
         };
-        let source = self.others.get(key)?;
         if EXTERNAL_ARTIFACT.has(key) {
-            return self
-                .generated_from(source, "")
-                .map(|(repository, _)| repository);
+            return Some(self.generated(unit)?.repository);
         }
-        Some(source)
+        self.others.get(key)
     }
 
     /// A unit, and its parents up to the first one whose files are in Git.
@@ -127,10 +121,8 @@ impl Hub {
             Source::Git(origin) => (origin.clone(), None),
             Source::Flux(key) => {
                 let fetcher = self.fetcher(unit)?;
-                if let Some((_, paths)) =
-                    self.generated_from(self.others.get(key)?, folder.paths.first()?)
-                {
-                    folder.paths = paths;
+                if let Some(generated) = self.generated(unit) {
+                    folder.paths = generated.paths;
                 }
                 let is_artifact = !GIT_REPOSITORY.has(key);
                 let (origin, revision) = followed_by(fetcher)?;
@@ -186,39 +178,6 @@ impl Hub {
         Some(Place {
             attempt: Some(unit.status.attempt.clone()),
             ..place?
-        })
-    }
-
-    /// The source of an ExternalArtifact, and the paths that its generator copies from there. The first is the origin of `folder`.
-    fn generated_from(&self, artifact: &Object, folder: &str) -> Option<(&Object, Vec<String>)> {
-        let reference = source_key(&artifact.0["spec"]["sourceRef"], artifact.namespace());
-        let generator = self
-            .others
-            .get(&ARTIFACT_GENERATOR.key(&reference.namespace, &reference.name))?;
-        let made = generator
-            .list("/spec/artifacts")
-            .iter()
-            .find(|made| made["name"] == artifact.name())?;
-        generator.list("/spec/sources").iter().find_map(|source| {
-            let alias = format!("@{}/", text(&source["alias"]));
-            let copied = items(&made["copy"]).iter().filter_map(|copy| {
-                let to = resolved("", text(&copy["to"]).trim_start_matches("@artifact"));
-                Some((
-                    crate::before_wildcard(text(&copy["from"]).strip_prefix(&alias)?),
-                    to,
-                ))
-            });
-            let built = copied
-                .clone()
-                .find(|(_, to)| regraft_model::source::links::is_within(folder, to));
-            let built =
-                built.map(|(from, to)| resolved(&from, folder[to.len()..].trim_start_matches('/')));
-            let mut paths = Vec::from_iter(built.into_iter().chain(copied.map(|(from, _)| from)));
-            paths.dedup();
-            let repository = self
-                .others
-                .get(&source_key(source, generator.namespace()))?;
-            (!paths.is_empty() && followed_by(repository).is_some()).then_some((repository, paths))
         })
     }
 }

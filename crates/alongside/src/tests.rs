@@ -443,3 +443,132 @@ fn by_default_only_the_files_of_a_chart_need_a_new_version() {
         assert_eq!(found.recipe.needs_new_version(file), expected, "{file}");
     }
 }
+
+/// The paths of a unit whose artifact is `web-prod`, and its build. The generator found the folder `apps/web/envs/prod`.
+fn generated(unit: Object, copies: Value) -> (Vec<String>, Result<definition::Part, String>) {
+    let generator = json!({"sources": [{"alias": "git", "kind": "GitRepository", "name": "all"}],
+        "pathPattern": "@git/apps/{app}/envs/{env}", "artifacts": [{"name": "{app}-{env}", "copy": copies}]});
+    let reference = json!({"sourceRef": {"name": "split"}});
+    let mut artifact = object(
+        &kinds::EXTERNAL_ARTIFACT,
+        "web-prod",
+        reference,
+        Value::Null,
+    );
+    assert!(kinds::EXTERNAL_ARTIFACT.fields.contains(&"metadata.labels"));
+    artifact.0["metadata"]["labels"] = json!({"app": "web", "env": "prod"});
+    let (hub, unit) = hub(&[
+        unit,
+        artifact,
+        object(&kinds::ARTIFACT_GENERATOR, "split", generator, Value::Null),
+        repository("all", json!({"branch": "main"})),
+    ]);
+    let recipe = hub.recipe(&unit, Side::Source).unwrap();
+    let parts = definition::Definition::live(&recipe.lineage[0], &recipe.origin).parts(&|_| None);
+    (recipe.source.paths, parts.map(|mut parts| parts.remove(0)))
+}
+
+#[test]
+fn each_form_of_a_copy_leads_to_the_folder_that_flux_builds() {
+    for (from, to, path) in [
+        ("@git/apps/{app}/envs/{env}/**", "@artifact/", "./"),
+        ("@git/apps/{app}/envs/{env}/", "@artifact/", "./prod"),
+        ("@git/apps/{app}/envs/{env}/", "@artifact/", "./"),
+        ("@git/apps/{app}", "@artifact/all/", "./all/web/envs/prod"),
+        (
+            "@git/apps/{app}/envs/{env}/*.yaml",
+            "@artifact/",
+            "./apps/web/envs/prod",
+        ),
+    ] {
+        let spec =
+            json!({"path": path, "sourceRef": {"kind": "ExternalArtifact", "name": "web-prod"}});
+        let unit = object(&kinds::KUSTOMIZATION, "web", spec, Value::Null);
+        let (_, part) = generated(unit, json!([{"from": from, "to": to}]));
+        assert_eq!(part.unwrap().path, "apps/web/envs/prod", "{from} {path}");
+    }
+}
+
+#[test]
+fn files_that_a_generator_copies_over_a_chart_are_among_its_inputs() {
+    let values = "apps/web/envs/prod/values.yaml";
+    let with = |to: &str, strategy: &str| {
+        let spec = json!({"chartRef": {"kind": "ExternalArtifact", "name": "web-prod"}});
+        let copies = json!([{"from": "@git/charts/{app}/", "to": "@artifact/"},
+            {"from": "@git/apps/{app}/envs/{env}/values.yaml", "to": to, "strategy": strategy}]);
+        let unit = object(&kinds::HELM_RELEASE, "web", spec, Value::Null);
+        generated(unit, copies)
+    };
+    for (strategy, replaces_defaults) in [("Merge", false), ("Overwrite", true)] {
+        let part = with("@artifact/web/values.yaml", strategy).1.unwrap();
+        assert_eq!(part.path, "charts/web");
+        assert_eq!(part.options.helm.values_files, [format!("/{values}")]);
+        let options = json!(part.options.deployer);
+        assert_eq!(options["replacesDefaults"] == true, replaces_defaults);
+    }
+    // No build has such a file, so a stand-in follows both paths.
+    let (paths, part) = with("@artifact/web/files/", "Overwrite");
+    assert_eq!(paths, ["charts/web", values]);
+    assert!(part.unwrap_err().contains("ArtifactGenerator"));
+}
+
+#[test]
+fn a_promoted_commit_names_the_file_with_its_dry_commit() {
+    let spec = json!({"sourceHydrator": {"drySource": {"repoURL": URL, "path": "web"},
+        "syncSource": {"targetBranch": "prod", "path": "out/web"}, "hydrateTo": {"targetBranch": "next"}}});
+    let promotion = |synced: &str| {
+        let status = json!({"sync": {"status": "Synced", "revision": synced},
+            "sourceHydrator": {"lastSuccessfulOperation": {"drySHA": A, "hydratedSHA": B}}});
+        let (_, unit) = hub(&[object(&kinds::APPLICATION, "web", spec.clone(), status)]);
+        unit.promotion().cloned()
+    };
+    let merge = "c".repeat(40);
+    let expected = Promotion {
+        commit: merge.as_str().into(),
+        branch: "prod".to_owned(),
+        metadata: "out/web/hydrator.metadata".to_owned(),
+        is_elsewhere: false,
+    };
+    assert_eq!((promotion(B), promotion(&merge)), (None, Some(expected)));
+    let dry_commit =
+        |sha: &str| Promotion::dry_commit(json!({"drySha": sha}).to_string().as_bytes());
+    assert_eq!((dry_commit(A), dry_commit("main")), (Some(A.into()), None));
+}
+
+#[test]
+fn an_application_that_cannot_be_rendered_keeps_its_workloads() {
+    let application = |sync: &str, resources: &[(&str, bool)]| {
+        let resources = Vec::from_iter(resources.iter().map(|(name, is_pruned)| {
+            json!({"group": "apps", "kind": "Deployment", "namespace": "shop", "name": name, "requiresPruning": is_pruned})
+        }));
+        let status = json!({"sync": {"status": sync}, "resources": resources});
+        let spec = json!({"source": {"repoURL": URL}});
+        object(&kinds::APPLICATION, "web", spec, status)
+    };
+    let names = |states: &[Object]| {
+        let (hub, unit) = hub(states);
+        let inventory = hub.unit(&unit.key).unwrap().inventory();
+        Vec::from_iter(inventory.iter().map(|key| key.name.clone()))
+    };
+    let compared = application("OutOfSync", &[("web", false), ("old", true)]);
+    let broken = application("Unknown", &[("web", true), ("old", true)]);
+    assert_eq!(names(&[compared.clone(), broken.clone()]), ["web"]);
+    assert_eq!(names(&[compared, application("Unknown", &[])]), ["web"]);
+    // A member that starts now cannot tell the leftover from the rest.
+    assert_eq!(names(&[broken]), ["web", "old"]);
+}
+
+#[test]
+fn manifests_in_an_oci_artifact_are_a_named_limit_and_no_chart() {
+    for (kind, is_chart) in [("Helm", true), ("Directory", false), ("Kustomize", false)] {
+        let spec = json!({"sources": [{"repoURL": URL, "path": "web"},
+            {"repoURL": "oci://r.example.com/team/web", "targetRevision": "1.0.0", "path": "."}]});
+        let status = json!({"sourceTypes": ["Directory", kind]});
+        let (hub, unit) = hub(&[object(&kinds::APPLICATION, "web", spec, status)]);
+        let recipe = hub.recipe(&unit, Side::Source).unwrap();
+        let definition = definition::Definition::live(&recipe.lineage[0], &recipe.origin);
+        let refusal = definition.parts(&|_| None).err();
+        assert_eq!(refusal.as_deref(), unit.limit(), "{kind}");
+        assert_eq!(refusal.is_none(), is_chart, "{kind}");
+    }
+}

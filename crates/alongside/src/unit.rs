@@ -1,13 +1,11 @@
 //! One Kustomization, HelmRelease or Application, in the same words for both tools.
 
+use crate::Promotion;
 use regraft_model::deployer::{Folder, Obstacle, ObstacleKind, Tool};
 use regraft_model::sources::is_commit_id;
-use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{ObjectKey, Revision, Timestamp};
 use std::collections::BTreeMap;
 
-/// Longest message of a deployer that a status repeats, in bytes.
-const MAX_MESSAGE_BYTES: usize = 400;
 /// Most earlier releases that are kept of a unit.
 pub(crate) const MAX_HISTORY: usize = 5;
 /// The field managers that apply Git. Argo CD's server and Image Updater act for somebody else.
@@ -57,6 +55,8 @@ pub(crate) struct Spec {
     pub(crate) is_suspended: bool,
     pub(crate) is_manual: bool,
     pub(crate) is_hydrated: bool,
+    /// Whether Argo CD reads manifests from an OCI artifact that is no chart.
+    pub(crate) has_oci_manifests: bool,
     pub(crate) prunes: bool,
     /// Whether the object itself sets values or a version.
     pub(crate) has_values: bool,
@@ -96,6 +96,9 @@ pub(crate) struct Status {
     pub(crate) hook: Option<Box<Hook>>,
     /// The commits that it has applied, the newest first.
     pub(crate) history: Vec<Revision>,
+    pub(crate) promotion: Option<Box<Promotion>>,
+    /// Whether the controller could not compare Git with the cluster. Its list of objects is then unreliable.
+    pub(crate) is_uncompared: bool,
 }
 
 /// A hook that has not succeeded.
@@ -175,6 +178,35 @@ impl Unit {
     #[must_use]
     pub fn commit(&self) -> Option<Revision> {
         commit_in(&self.status.revision)
+    }
+
+    /// Whether a newer revision than the one that it names may have been applied in part.
+    #[must_use]
+    pub fn is_outdated(&self) -> bool {
+        self.status.is_outdated
+    }
+
+    /// The commit that it has synced, if only a file in that commit names the dry one.
+    #[must_use]
+    pub fn promotion(&self) -> Option<&Promotion> {
+        self.status.promotion.as_deref()
+    }
+
+    /// The limit of regraft that keeps it from reading the unit's files, if it has met one.
+    #[must_use]
+    pub fn limit(&self) -> Option<&'static str> {
+        self.spec
+            .has_oci_manifests
+            .then_some(crate::argocd::OCI_MANIFESTS)
+    }
+
+    /// Takes over the objects of its earlier state, while its controller cannot tell which ones Git has.
+    pub(crate) fn keep_objects_of(&mut self, earlier: &Self) {
+        let (own, earlier) = (&mut self.spec, &earlier.spec);
+        let lists = [&earlier.inventory, &earlier.custom, &earlier.children];
+        if self.status.is_uncompared && lists.iter().any(|list| !list.is_empty()) {
+            [own.inventory, own.custom, own.children] = lists.map(Vec::clone);
+        }
     }
 
     /// Whether its controller deletes the objects that leave Git.
@@ -259,11 +291,6 @@ pub fn is_deployer(manager: &str) -> bool {
 pub(crate) fn commit_in(revision: &str) -> Option<Revision> {
     let last = revision.rsplit([':', '/']).next()?;
     is_commit_id(last).then(|| last.into())
-}
-
-/// A deployer's message, fit for the replicated state.
-pub(crate) fn quoted(message: &str) -> String {
-    truncate(&redact(&one_line(message)), MAX_MESSAGE_BYTES)
 }
 
 /// `HelmRelease shop/web`.

@@ -1,12 +1,15 @@
 //! Argo CD's Applications.
 
 mod folder;
+mod hydrator;
+
+pub use hydrator::Promotion;
 
 use crate::kinds::{self, APPLICATION_SET, STAGE};
-use crate::unit::{
-    Hook, MAX_HISTORY, Origin, Phase, Source, Spec, Status, commit_in, obstacle, quoted,
-};
+use crate::quote::quoted;
+use crate::unit::{Hook, MAX_HISTORY, Origin, Phase, Source, Spec, Status, commit_in, obstacle};
 use crate::{digest, first_of, items, text};
+use hydrator::dry_revision;
 use regraft_model::deployer::{Obstacle, ObstacleKind};
 use regraft_model::sources::is_commit_id;
 use regraft_model::{Object, ObjectKey, Timestamp};
@@ -14,6 +17,8 @@ use serde_json::Value;
 
 /// The address and the name of the hub itself.
 pub(crate) const IN_CLUSTER: [&str; 2] = ["https://kubernetes.default.svc", "in-cluster"];
+/// Why regraft neither builds nor follows an Application with [`has_oci_manifests`].
+pub(crate) const OCI_MANIFESTS: &str = "Argo CD reads its manifests from an OCI artifact that is not a Helm chart, and regraft cannot read such an artifact";
 
 pub(crate) fn application(object: &Object) -> (Spec, Status) {
     let spec = &object.0["spec"];
@@ -30,8 +35,10 @@ pub(crate) fn application(object: &Object) -> (Spec, Status) {
         object.text("/spec/destination/name"),
     ]);
     let resources = object.list("/status/resources").iter();
+    // Without manifests to compare with, Argo CD marks every live object for pruning.
+    let is_wanted = |resource: &Value| resource["requiresPruning"] != true || is_uncompared(object);
     let resources = resources
-        .filter(|resource| resource["hook"] != true && resource["requiresPruning"] != true)
+        .filter(|resource| resource["hook"] != true && is_wanted(resource))
         .map(key_of);
     let set = object
         .controller()
@@ -62,6 +69,7 @@ pub(crate) fn application(object: &Object) -> (Spec, Status) {
         is_manual: automated.is_null() || automated["enabled"] == false,
         prunes: automated["prune"] == true,
         is_hydrated: !spec["sourceHydrator"].is_null(),
+        has_oci_manifests: has_oci_manifests(object),
         has_values: sources.iter().any(folder::has_values),
         inventory: resources.clone().filter(kinds::is_deployed).collect(),
         custom: resources.clone().filter(kinds::is_custom).collect(),
@@ -70,6 +78,23 @@ pub(crate) fn application(object: &Object) -> (Spec, Status) {
             .collect(),
     };
     (read, status)
+}
+
+fn is_uncompared(object: &Object) -> bool {
+    object.text("/status/sync/status") == "Unknown"
+}
+
+/// Whether an `oci://` source holds plain manifests or a kustomization. Only Argo CD's status tells them from a chart.
+pub(crate) fn has_oci_manifests(object: &Object) -> bool {
+    let status = &object.0["status"];
+    let mut all = sources(&object.0["spec"]).iter().enumerate();
+    all.any(|(index, source)| {
+        let kind = first_of([
+            text(&status["sourceTypes"][index]),
+            text(&status["sourceType"]),
+        ]);
+        text(&source["repoURL"]).starts_with("oci://") && matches!(kind, "Directory" | "Kustomize")
+    })
 }
 
 /// The sources of a spec, of a comparison or of a sync.
@@ -156,6 +181,8 @@ fn status(object: &Object, index: usize) -> (Status, Vec<(String, String)>) {
             .collect(),
         phase,
         revision: dry_revision(object, revision).to_owned(),
+        promotion: Promotion::of(object, revision).map(Box::new),
+        is_uncompared: is_uncompared(object),
         is_outdated: !is_synced && !items(&operation["operation"]["sync"]["resources"]).is_empty(),
         version: Vec::from_iter(versions).join(" "),
         attempt: if used.is_empty() {
@@ -207,16 +234,6 @@ fn resolved_versions(applied: &Value, used: &[Value], main: usize) -> Vec<(Strin
             .then(|| (name, revision.to_owned()))
     };
     used.iter().enumerate().filter_map(resolve).collect()
-}
-
-/// The commit that a hydrated one was made from; empty if the status no longer says.
-fn dry_revision<'a>(object: &'a Object, revision: &'a str) -> &'a str {
-    let last = &object.0["status"]["sourceHydrator"]["lastSuccessfulOperation"];
-    match &object.0["spec"]["sourceHydrator"] {
-        Value::Null => revision,
-        _ if last["hydratedSHA"] == revision => text(&last["drySHA"]),
-        _ => "",
-    }
 }
 
 /// The API server's answer to a write that failed. Argo CD retries for minutes before it calls the sync failed.

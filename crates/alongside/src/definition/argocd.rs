@@ -1,7 +1,7 @@
 //! The builds of an Application.
 
 use super::{Definition, Part, UNKNOWN, without_empty};
-use crate::argocd::sources;
+use crate::argocd::{OCI_MANIFESTS, sources};
 use crate::{Origin, first_of, items, resolved, text, typed};
 use regraft_model::build_options::Image;
 use regraft_model::sources::{GitRef, Source, is_commit_id, is_plain_name};
@@ -12,6 +12,9 @@ impl Definition<'_> {
         &self,
         read: &dyn Fn(&str) -> Option<Value>,
     ) -> Result<Vec<Part>, String> {
+        if self.live.0["status"]["hasOciManifests"] == true {
+            return Err(OCI_MANIFESTS.to_owned());
+        }
         let all = sources(&self.object.0["spec"]).iter();
         let built = all.filter(|source| source["ref"].is_null() || !source["path"].is_null());
         built

@@ -1,6 +1,7 @@
 //! The builds of a Kustomization and of a HelmRelease.
 
 use super::{Definition, Part, UNKNOWN, fill_unknown, is_named, without_empty};
+use crate::artifacts::{OVERLAYS, Overlays};
 use crate::kinds::{GIT_REPOSITORY, HELM_CHART, HELM_REPOSITORY, INPUT_PROVIDER, OCI_REPOSITORY};
 use crate::places::followed_by;
 use crate::{Origin, digest, first_of, items, resolved, text, typed};
@@ -63,16 +64,20 @@ impl Definition<'_> {
         };
         let (helm, files) = (&mut part.options.helm, items(&chart["valuesFiles"]));
         helm.release = self.release_name();
-        helm.values_files = files
-            .iter()
-            .map(|file| format!("/{}", resolved(&root, text(file))))
+        let overlays: Overlays = typed(&source.0[OVERLAYS]);
+        let listed = files.iter().map(|file| resolved(&root, text(file)));
+        helm.values_files = overlays
+            .values_files
+            .into_iter()
+            .chain(listed)
+            .map(|file| format!("/{file}"))
             .collect();
         helm.values = typed(&spec["values"]);
         // By default, an upgrade leaves them alone.
         helm.skip_crds = !text(&spec["upgrade"]["crds"]).starts_with("Create");
         part.is_partial |= spec["upgrade"]["preserveValues"] == true;
         part.add(json!({
-            "replacesDefaults": !files.is_empty(),
+            "replacesDefaults": !files.is_empty() || overlays.replaces_defaults,
             "ignoresMissing": chart["ignoreMissingValuesFiles"],
             "skipsSchema": spec["upgrade"]["disableSchemaValidation"],
             "postRenderers": Vec::from_iter(items(&spec["postRenderers"]).iter().map(|renderer| &renderer["kustomize"])),
@@ -116,6 +121,9 @@ impl Definition<'_> {
 
     /// Builds a folder of a repository or of an artifact. Returns the root of their files.
     fn enter(&self, part: &mut Part, source: &Object, folder: &str) -> Result<String, String> {
+        if typed::<Overlays>(&source.0[OVERLAYS]).is_composed {
+            return Err("its ArtifactGenerator puts it together from several paths".to_owned());
+        }
         if source.kind() != GIT_REPOSITORY.kind {
             // A pipeline may have changed the files on their way into the artifact.
             (part.path, part.is_partial) = (
