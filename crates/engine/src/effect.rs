@@ -171,6 +171,8 @@ pub enum Effect {
     Record(Box<regraft_remedy::Record>),
     /// Ask a remote which branch a reference stands for. Answered by `BranchFound`.
     FindBranch(regraft_alongside::Origin),
+    /// Read one file of a commit on another branch than the tracked one. Answered by `FileRead`.
+    ReadFile(Box<FileRequest>),
     /// Keep clones of exactly these branches, besides the configured ones. Not answered.
     Track(Vec<regraft_model::deployer::Remote>),
     /// Patch objects of Flux or Argo CD, in this order. Not answered.
@@ -214,6 +216,21 @@ pub struct BuildRequest {
     pub application: Application,
     /// The revision to build.
     pub revision: Revision,
+}
+
+/// Asks for one file of a commit.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileRequest {
+    /// The target that needs it.
+    pub target: TargetKey,
+    /// The repository.
+    pub repository: RepositoryName,
+    /// A branch that has the commit.
+    pub branch: String,
+    /// The commit.
+    pub revision: Revision,
+    /// From the repository's root.
+    pub path: String,
 }
 
 /// The severity of a log message.

@@ -243,6 +243,13 @@ pub enum Event {
         /// The result.
         outcome: CommitOutcome,
     },
+    /// The answer to [`crate::Effect::ReadFile`].
+    FileRead {
+        /// The request.
+        request: Box<crate::FileRequest>,
+        /// The file's bytes, none if the commit lacks it, or the error chain.
+        outcome: Result<Option<Vec<u8>>, String>,
+    },
     /// The answer to [`crate::Effect::FindBranch`].
     BranchFound {
         /// The request.

@@ -50,7 +50,7 @@ mod unpruned;
 pub use assess::ObjectHealth;
 pub use assess::rerun;
 pub use assess::tree::TreeNode;
-pub use effect::{BuildRequest, Effect, Level};
+pub use effect::{BuildRequest, Effect, FileRequest, Level};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};
 pub use fleet::SILENT_MS;
 pub use metrics::{LOOKS_AN_INTERVAL, SHARES_A_MINUTE, SURVEY_INTERVALS, Scope, ServiceMetrics};

@@ -1,4 +1,4 @@
-//! Other people's branches, for reviews of their pull requests.
+//! Other people's branches: for reviews of their pull requests, and for what a pipeline has noted in them.
 
 use crate::config::is_branch;
 use crate::error::Error;
@@ -6,6 +6,7 @@ use crate::repository::{Repository, revision};
 use crate::store;
 use git2::ErrorCode;
 use regraft_model::Revision;
+use regraft_model::source::links::Lead;
 
 /// A branch beside the tracked one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,5 +45,26 @@ impl Repository {
                 Err(error) => Err(view.damaged(&error)),
             }
         })
+    }
+
+    /// One file of a commit on another branch, which need not share a commit with the tracked one. It verifies no signature.
+    /// None if the commit has no such file.
+    ///
+    /// # Errors
+    /// [`Error::Remote`], [`Error::RevisionMissing`], [`Error::TooLarge`], [`Error::Corrupt`].
+    pub fn file_on_branch(
+        &mut self,
+        branch: &str,
+        at: &Revision,
+        path: &str,
+    ) -> Result<Option<Vec<u8>>, Error> {
+        if is_branch(branch) && !self.has(at)? {
+            self.sync(&[branch])?;
+        }
+        let tree = self.tree(at)?;
+        match tree.lead(path)? {
+            Lead::File(file) => tree.bytes(&file).map(Some),
+            _ => Ok(None),
+        }
     }
 }

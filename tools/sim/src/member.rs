@@ -327,6 +327,7 @@ impl World {
             Effect::Build(_) | Effect::Inspect(_) | Effect::ReadLogs(_) => {}
             // Nor do they have another deployer.
             Effect::FindBranch(_)
+            | Effect::ReadFile(_)
             | Effect::Track(_)
             | Effect::Nudge { .. }
             | Effect::DeletePods { .. } => {}

@@ -4,6 +4,7 @@ use super::nudges::Nudger;
 use super::other_side::OtherSide;
 use super::past;
 use super::previous::PreviousSearch;
+use super::promotion::DryCommit;
 use super::release::{Progress, Release};
 use super::rendering::{of_cluster, of_files};
 use super::revision::{Reading, RevisionReader, at_head, has_had_time};
@@ -16,7 +17,7 @@ use super::verified_files::VerifiedFiles;
 use crate::deployed::{Observed, Rollout, SyncResult};
 use crate::fleet::Rendered;
 use crate::preconditions::{check_cluster_identity, suspended};
-use crate::{BuildRequest, Facts, Outbox, Target};
+use crate::{BuildRequest, Facts, FileRequest, Outbox, Target};
 use regraft_alongside::{Phase, Running, url};
 use regraft_model::deployer::{DeployerStatus, ObstacleKind, Recipe, Tool};
 use regraft_model::finding::SyncState;
@@ -33,6 +34,7 @@ pub(crate) struct Follower {
     /// The repository that `revision` and `other_side` are about; absent before the first reconcile.
     repository: Option<RepositoryName>,
     revision: RevisionReader,
+    dry_commit: DryCommit,
     templates: Templates,
     other_side: OtherSide,
     verified_files: VerifiedFiles,
@@ -68,7 +70,7 @@ impl Follower {
     ) -> Option<Followed> {
         let application = target.application()?;
         let scene = Scene::of(facts, target, application, application.deployer.as_ref()?);
-        let scene = match check_cluster_identity(target, out).map_or(scene, Err) {
+        let mut scene = match check_cluster_identity(target, out).map_or(scene, Err) {
             Ok(scene) => scene,
             Err(status) => {
                 return Some(Followed {
@@ -77,9 +79,11 @@ impl Follower {
                 });
             }
         };
+        let awaits_dry_commit = self.dry_commit.resolve(&mut scene, out);
         self.enter_repository(&scene);
         self.other_side.observe(&scene);
         let (mut rendering, is_unread) = self.read_files(&scene, out);
+        let is_unread = is_unread || awaits_dry_commit;
         let since = self.settling.since().unwrap_or(target.now);
         self.settling
             .advance(self.disagreement(&scene, is_unread), target.now);
@@ -151,6 +155,14 @@ impl Follower {
             Some(build) => build.built(now, request, outcome.ok()),
             None => self.revision.built(now, &request.application, outcome),
         }
+    }
+
+    pub(crate) fn file_read(
+        &mut self,
+        request: &FileRequest,
+        outcome: Result<Option<Vec<u8>>, String>,
+    ) {
+        self.dry_commit.file_read(request, outcome);
     }
 
     /// Adds the deployer's verdicts on the files that run.
@@ -359,7 +371,13 @@ impl Follower {
     }
 
     fn why_unread(&self, scene: &Scene<'_>) -> String {
+        if let Some(why) = self.dry_commit.failure() {
+            return why.to_owned();
+        }
         let Some(place) = scene.place() else {
+            if let Some(limit) = scene.unit.limit() {
+                return limit.to_owned();
+            }
             return format!(
                 "regraft finds no branch in Git that contains {}",
                 scene.unit.key

@@ -15,6 +15,7 @@ mod old_build;
 mod other_side;
 mod past;
 mod previous;
+mod promotion;
 mod release;
 mod remotes;
 mod rendering;

@@ -98,6 +98,13 @@ impl Engine {
                     parts.built(sources, now, &request, outcome, out);
                 }
             }
+            Event::FileRead { request, outcome } => {
+                let parts = targets.get_mut(&request.target);
+                if let Some(follower) = parts.and_then(|parts| parts.follower.as_mut()) {
+                    follower.file_read(&request, outcome);
+                    out.queue.targets.insert(request.target.clone());
+                }
+            }
             Event::Inspected {
                 target,
                 number,

@@ -406,6 +406,15 @@ impl Worker {
                     .map(|(_, files)| files),
                 request,
             },
+            Work::ReadFile(request) => Event::FileRead {
+                outcome: self.counted(GitOperation::Read, |worker| {
+                    let (branch, path) = (&request.branch, &request.path);
+                    worker
+                        .repository
+                        .file_on_branch(branch, &request.revision, path)
+                }),
+                request,
+            },
             Work::History {
                 incident,
                 from,

@@ -56,6 +56,10 @@ impl Runner {
                 let repository = request.application.repository.clone();
                 self.ask(&repository, Work::Build(request))
             }
+            Effect::ReadFile(request) => {
+                let repository = request.repository.clone();
+                self.ask(&repository, Work::ReadFile(request))
+            }
             Effect::Inspect(request) => self.clusters.inspect(*request),
             Effect::History {
                 incident,

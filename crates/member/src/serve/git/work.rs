@@ -1,6 +1,6 @@
 //! What can be asked of a repository, and the answer to what is not done.
 
-use regraft_engine::{BuildRequest, Event};
+use regraft_engine::{BuildRequest, Event, FileRequest};
 use regraft_model::config::Application;
 use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, RemovalOutcome};
 use regraft_model::id::{ApplicationName, Fence, IncidentId, RepositoryName};
@@ -24,6 +24,8 @@ pub(in crate::serve) enum Work {
         revision: Revision,
     },
     Build(Box<BuildRequest>),
+    /// It may have to fetch a branch.
+    ReadFile(Box<FileRequest>),
     History {
         incident: IncidentId,
         from: Revision,
@@ -94,6 +96,7 @@ impl Work {
             Work::Replay(replay) => Some(&replay.record.to),
             Work::Try { request, .. } => Some(&request.parent),
             Work::Fetch { .. }
+            | Work::ReadFile(_)
             | Work::Commit { .. }
             | Work::TrialPush { .. }
             | Work::Remove { .. } => None,
@@ -150,6 +153,10 @@ impl Work {
                 outcome: Err(reason.into()),
             },
             Work::Build(request) => Event::Built {
+                request,
+                outcome: Err(reason),
+            },
+            Work::ReadFile(request) => Event::FileRead {
                 request,
                 outcome: Err(reason),
             },

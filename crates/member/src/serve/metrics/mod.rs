@@ -94,7 +94,7 @@ impl Metrics {
             Effect::Propose { .. } => "propose",
             Effect::Fetch { .. } => "fetch",
             Effect::Load { .. } => "load",
-            Effect::Read { .. } => "read",
+            Effect::Read { .. } | Effect::ReadFile(_) => "read",
             Effect::Build(_) => "build",
             Effect::Inspect(_) => "inspect",
             Effect::History { .. } => "history",
