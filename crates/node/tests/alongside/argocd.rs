@@ -68,7 +68,7 @@ fn bad_releases_are_healed() {
 #[test]
 #[ignore = "needs Argo CD and a network namespace"]
 fn published_charts_hooks_and_operators_are_healed() {
-    use crate::{causes, generators, published};
+    use crate::{causes, generators, idle, published};
     world::play(
         Deployer::ArgoCd,
         &[
@@ -76,6 +76,7 @@ fn published_charts_hooks_and_operators_are_healed() {
             published::PLAYS,
             published::ARGO_CD,
             generators::ARGO_CD,
+            idle::ARGO_CD,
         ]
         .concat(),
     );

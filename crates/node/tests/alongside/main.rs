@@ -24,6 +24,7 @@ mod commands;
 mod delivery;
 mod flux;
 mod generators;
+mod idle;
 mod public;
 mod published;
 mod reach;
