@@ -37,6 +37,7 @@ mod nodes;
 mod operations;
 mod order;
 mod outages;
+mod parked;
 mod proposals;
 mod reads;
 mod released_again;

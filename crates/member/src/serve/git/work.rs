@@ -1,6 +1,6 @@
 //! What can be asked of a repository, and the answer to what is not done.
 
-use regraft_engine::{BuildRequest, Event};
+use regraft_engine::{BuildRequest, Event, FileRequest};
 use regraft_model::config::Application;
 use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, RemovalOutcome};
 use regraft_model::id::{ApplicationName, Fence, IncidentId, RepositoryName};
@@ -25,6 +25,8 @@ pub(in crate::serve) enum Work {
         revision: Revision,
     },
     Build(Box<BuildRequest>),
+    /// It may have to fetch a branch.
+    ReadFile(Box<FileRequest>),
     History {
         incident: IncidentId,
         from: Revision,
@@ -96,6 +98,7 @@ impl Work {
             Work::Replay(replay) => Some(&replay.record.to),
             Work::Try { request, .. } => Some(&request.parent),
             Work::Fetch { .. }
+            | Work::ReadFile(_)
             | Work::Commit { .. }
             | Work::TrialPush { .. }
             | Work::Remove { .. } => None,
@@ -152,6 +155,10 @@ impl Work {
                 outcome: Err(reason.into()),
             },
             Work::Build(request) => Event::Built {
+                request,
+                outcome: Err(reason),
+            },
+            Work::ReadFile(request) => Event::FileRead {
                 request,
                 outcome: Err(reason),
             },
