@@ -3,12 +3,12 @@
 use super::Tool;
 use super::fields::{list, text, text_or};
 use regraft_manifests::{Sources, errors, manifest_files, of_spec};
-use regraft_model::Problem;
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::source::is_manifest_name;
 use regraft_model::source::links::is_within;
+use regraft_model::{Location, Problem};
 use regraft_process::failure::Failure;
-use regraft_render::values_of;
+use regraft_render::{YamlBudget, is_over_budget};
 use serde_json::Value;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,6 +111,7 @@ impl<'a> Checkout<'a> {
         texts.retain(|file, _| !is_within(file, CONFIG_FOLDER));
         let (mut written, mut templates) = (Vec::new(), Vec::new());
         let (mut unread, mut marked) = (BTreeSet::new(), Vec::new());
+        let mut budget = YamlBudget::default();
         for (file, text) in &texts {
             let is_about_tool = || {
                 let mut kinds = tool.kinds().into_iter();
@@ -125,21 +126,26 @@ impl<'a> Checkout<'a> {
                 }
                 continue;
             }
-            let (documents, problems) = values_of(file, text.as_bytes());
+            let (documents, problems) = budget.values(file, text.as_bytes());
+            // An import without the refused documents would look complete.
+            if let Some(refusal) = problems.iter().find(|problem| is_over_budget(problem)) {
+                return Err(Failure::problems(std::slice::from_ref(refusal)));
+            }
             if let Some(problem) = problems.first().filter(|_| is_about_tool()) {
                 unread.insert(format!(
                     "{}: not read: {}",
                     problem.location, problem.message
                 ));
             }
-            let objects = documents.into_iter().flat_map(items);
+            if text.contains(IMAGE_MARKER) {
+                marked.extend(marked_documents(file, text, &documents));
+            }
+            let values = documents.into_iter().map(|(_, value)| value);
+            let objects = values.filter(|value| !value.is_null()).flat_map(items);
             written.extend(objects.map(|object| Found {
                 file: file.clone(),
                 object,
             }));
-            if text.contains(IMAGE_MARKER) {
-                marked.extend(marked_documents(file, text));
-            }
         }
         let included = named_in(&written, &["resources", "bases", "components"]);
         let patches = named_in(
@@ -367,16 +373,17 @@ fn items(document: Value) -> Vec<Value> {
     }
 }
 
-fn marked_documents(file: &str, text: &str) -> Vec<Found> {
-    let documents = regraft_render::values(file, text.as_bytes());
+/// Each document once, however many markers it has.
+fn marked_documents(file: &str, text: &str, documents: &[(Location, Value)]) -> Vec<Found> {
     let markers = (1..)
         .zip(text.lines())
         .filter(|(_, line)| line.contains(IMAGE_MARKER));
-    let around =
-        markers.filter_map(|(number, _)| documents.iter().rfind(|(at, _)| at.line <= number));
-    let found = around.map(|(_, object)| Found {
+    let around: BTreeSet<usize> = markers
+        .filter_map(|(number, _)| documents.iter().rposition(|(at, _)| at.line <= number))
+        .collect();
+    let found = around.into_iter().map(|index| Found {
         file: file.to_owned(),
-        object: object.clone(),
+        object: documents[index].1.clone(),
     });
     found.collect()
 }

@@ -104,8 +104,8 @@ impl Existing {
         // Without the folder there is no Application.
         let files = sources.files_below(CONFIG_FOLDER).unwrap_or_default().files;
         let manifests = files.iter().filter(|(path, _)| is_manifest_name(path));
-        let documents =
-            manifests.flat_map(|(path, file)| regraft_render::values(path, &file.bytes));
+        let mut budget = regraft_render::YamlBudget::default();
+        let documents = manifests.flat_map(|(path, file)| budget.values(path, &file.bytes).0);
         let application = |(location, object): (Location, Value)| {
             let origins = text(&object["metadata"]["annotations"][tool.annotation()]);
             let clusters = list(&object["spec"]["clusters"]).iter();

@@ -11,14 +11,19 @@ use crate::health_check::health_check;
 use crate::metrics::metrics;
 use crate::operation::operation;
 use crate::order::check_dependencies;
+use crate::yaml::problem;
 use application::application;
 use draft::{Draft, Names, draft};
-use regraft_model::config::{ClusterSpec, Fleet};
+use regraft_model::config::{ClusterSpec, Fleet, Policy};
 use regraft_model::operation::Operation;
 use regraft_model::{ClusterName, Problem, RepositoryName, SourceTree};
+use std::collections::BTreeMap;
 
 /// Name of the policy of applications that name none: the built-in one unless the repository has its own.
 const DEFAULT_POLICY: &str = "default";
+/// Bytes of the copies of policies in all applications, which multiply a Policy as aliases would. Members could not record
+/// even three quarters of it.
+const MAX_POLICY_COPIES_BYTES: usize = 64 * 1024 * 1024;
 
 /// Reads the configuration of a repository. Omits each object with a problem, and the objects that refer to it.
 pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet, Vec<Problem>) {
@@ -27,8 +32,7 @@ pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet,
 }
 
 /// The Policies by name, with their modes.
-pub type Policies =
-    std::collections::BTreeMap<String, (regraft_model::Policy, Option<regraft_model::Mode>)>;
+pub type Policies = BTreeMap<String, (Policy, Option<regraft_model::Mode>)>;
 
 /// Reads the policy file for the applications of Flux and Argo CD, which no file lists.
 pub fn with_policies(
@@ -51,7 +55,7 @@ fn read(
         let draft = draft(&mut reader, file, node);
         problems.extend(healing::unknown(file, node, draft.as_ref()));
         drafts.extend(draft);
-        problems.append(&mut reader.problems);
+        reader.report_to(&mut problems);
     }
     let mut names = Names::default();
     let mut fleet = Fleet::default();
@@ -71,16 +75,7 @@ fn read(
             fleet.clusters.insert(ClusterName::from(draft.name), spec);
         }
     }
-    for draft in drafts.iter().filter(|draft| draft.kind == "Application") {
-        let read = draft.read(&mut problems, |reader, fields| {
-            application(reader, repository, draft, fields, &names, &fleet)
-        });
-        if let Some(Some(application)) = read {
-            fleet
-                .applications
-                .insert(application.name.clone(), application);
-        }
-    }
+    applications(repository, &drafts, &names, &mut fleet, &mut problems);
     for draft in drafts.iter().filter(|draft| draft.kind == "HealthCheck") {
         let read = draft.read(&mut problems, |reader, fields| {
             health_check(reader, fields, &fleet.health_checks)
@@ -103,6 +98,54 @@ fn read(
             .collect(),
         problems,
     )
+}
+
+/// Reads the applications, once the clusters and the policies are known.
+fn applications(
+    repository: &RepositoryName,
+    drafts: &[Draft<'_>],
+    names: &Names<'_>,
+    fleet: &mut Fleet,
+    problems: &mut Vec<Problem>,
+) {
+    let policies = names.policies.iter();
+    let sizes: BTreeMap<&str, usize> = policies
+        .map(|(name, (policy, _))| (*name, policy_bytes(policy)))
+        .collect();
+    let mut copied_bytes = 0;
+    for draft in drafts.iter().filter(|draft| draft.kind == "Application") {
+        let read = draft.read(problems, |reader, fields| {
+            application(reader, repository, draft, fields, names, fleet)
+        });
+        let Some(Some(application)) = read else {
+            continue;
+        };
+        copied_bytes += sizes.get(application.policy.name.as_str()).unwrap_or(&0);
+        if copied_bytes > MAX_POLICY_COPIES_BYTES {
+            let message = format!(
+                "each Application has a copy of its Policy, and the copies up to here take more than {} MiB",
+                MAX_POLICY_COPIES_BYTES >> 20
+            );
+            let action =
+                "shorten the lists of the Policy, or move applications to another repository";
+            problems.push(problem(
+                draft.location(),
+                "ConfigurationTooLarge",
+                message,
+                action,
+            ));
+            return;
+        }
+        fleet
+            .applications
+            .insert(application.name.clone(), application);
+    }
+}
+
+/// About what one copy takes. `bots` is the only list without a limit of its own.
+fn policy_bytes(policy: &Policy) -> usize {
+    let text = serde_json::to_vec(policy).unwrap_or_default();
+    text.len() + policy.bots.len() * size_of::<String>()
 }
 
 /// Reads the operations, once the applications are known.

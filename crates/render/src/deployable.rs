@@ -7,7 +7,7 @@ use crate::build_method::KUSTOMIZATIONS;
 use crate::files::is_hidden;
 use crate::foreign::may_be_manifest;
 use crate::sources::{dependencies, kustomization};
-use crate::yaml::{Content, MAX_NODES, Node, documents};
+use crate::yaml::{Content, Node, YamlBudget, documents};
 use regraft_model::SourceTree;
 use regraft_model::source::is_manifest_name;
 use regraft_model::source::links::{is_within, resolved};
@@ -256,7 +256,7 @@ impl<'a> Layout<'a> {
 
 /// The objects of a file; none if it is no manifest. A manifest with a mistake counts, so that the user hears of it.
 fn objects_of(file: &str, bytes: &[u8]) -> Option<BTreeSet<[String; 3]>> {
-    let (nodes, broken) = documents(file, bytes, &mut { MAX_NODES });
+    let (nodes, broken) = documents(file, bytes, &mut YamlBudget::default());
     let is_object = |node: &&Node| {
         let version = text_at(node, "apiVersion");
         let group = version.split('/').next().unwrap_or_default();
@@ -278,7 +278,7 @@ fn objects_of(file: &str, bytes: &[u8]) -> Option<BTreeSet<[String; 3]>> {
 }
 
 fn parsed(file: &str, bytes: &[u8]) -> Vec<Node> {
-    documents(file, bytes, &mut { MAX_NODES }).0
+    documents(file, bytes, &mut YamlBudget::default()).0
 }
 
 fn text_at<'a>(node: &'a Node, field: &str) -> &'a str {

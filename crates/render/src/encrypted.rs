@@ -1,8 +1,10 @@
 //! Recognises the ciphertext of SOPS, and keeps decrypted values out of problems.
 
+use crate::excludes::Excludes;
 use crate::foreign::is_foreign;
-use crate::yaml::{Content, MAX_NODES, Node, documents, text_of};
+use crate::yaml::{Content, Node, YamlBudget, documents, text_of};
 use regraft_model::Problem;
+use regraft_model::{Application, SourceFile, SourceTree};
 
 /// How each encrypted value begins.
 const CIPHER_MARK: &str = "ENC[AES256_GCM,data:";
@@ -12,11 +14,31 @@ const KEEP_ENCRYPTED: &str = "kustomize.toolkit.fluxcd.io/decrypt";
 /// Whether a manifest needs decryption.
 #[must_use]
 pub fn is_encrypted(file: &str, bytes: &[u8]) -> bool {
+    needs_decryption(file, bytes, &mut YamlBudget::default())
+}
+
+/// The files of an application's folder that need decryption, with their paths. A document that does not fit into the
+/// application's budget needs none, because rendering refuses it.
+#[must_use]
+pub fn encrypted_files<'a>(
+    application: &Application,
+    tree: &'a SourceTree,
+) -> Vec<(&'a String, &'a SourceFile)> {
+    // The patterns were validated with the configuration.
+    let excludes = Excludes::new(&application.hands_off.files).unwrap_or_default();
+    let mut budget = YamlBudget::default();
+    let files = tree.files.iter().chain(&tree.beyond.files);
+    let encrypted = files.filter(|(path, file)| {
+        !excludes.has_file_of(application, path) && needs_decryption(path, &file.bytes, &mut budget)
+    });
+    encrypted.collect()
+}
+
+fn needs_decryption(file: &str, bytes: &[u8], budget: &mut YamlBudget) -> bool {
     if !text_of(bytes).is_ok_and(|text| text.contains("sops") || text.contains("Secret")) {
         return false;
     }
-    let mut budget = MAX_NODES;
-    let (nodes, _) = documents(file, bytes, &mut budget);
+    let (nodes, _) = documents(file, bytes, budget);
     nodes
         .iter()
         .any(|node| !is_foreign(node) && holds_ciphertext(node))

@@ -10,8 +10,7 @@ const MAX_PATTERN_BYTES: usize = 4096;
 pub fn leaves_out(application: &Application, file: &str) -> bool {
     // The patterns were validated with the configuration.
     let excludes = Excludes::new(&application.hands_off.files).unwrap_or_default();
-    let below = file.strip_prefix(&application.path).unwrap_or(file);
-    excludes.has(below.trim_start_matches('/'))
+    excludes.has_file_of(application, file)
 }
 
 /// Patterns from the application's path.
@@ -29,6 +28,12 @@ impl Excludes {
             }
         }
         set.build().map(Self).map_err(|error| error.to_string())
+    }
+
+    /// Whether a file is excluded, by its path from the repository's root.
+    pub(crate) fn has_file_of(&self, application: &Application, file: &str) -> bool {
+        let below = file.strip_prefix(&application.path).unwrap_or(file);
+        self.has(below.trim_start_matches('/'))
     }
 
     /// Whether a file is excluded, by its path below the application's.

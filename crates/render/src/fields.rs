@@ -2,13 +2,15 @@
 
 use crate::closest::did_you_mean;
 use crate::spec::Word;
-use crate::yaml::{Content, Key, Node, Position, problem};
+use crate::yaml::{Content, Key, MAX_ERRORS, Node, Position, problem};
 use regraft_model::{Problem, Seconds};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// Longest excerpt of a person's value in a message, in characters.
 const MAX_EXCERPT_CHARS: usize = 60;
+/// Most problems of one object. A problem takes far more memory than the field that causes it.
+const MAX_PROBLEMS: usize = 1_000;
 
 /// Reads one file's objects.
 pub(crate) struct Reader<'a> {
@@ -40,8 +42,17 @@ impl<'a> Reader<'a> {
         message: impl Into<String>,
         action: impl Into<String>,
     ) {
-        self.problems
-            .push(problem(at.of(self.file), reason, message, action));
+        if self.problems.len() < MAX_PROBLEMS {
+            self.problems
+                .push(problem(at.of(self.file), reason, message, action));
+        }
+    }
+
+    /// Adds its problems to those of the other objects. Beyond [`MAX_ERRORS`], one for each object has to do.
+    pub(crate) fn report_to(mut self, problems: &mut Vec<Problem>) {
+        let room = MAX_ERRORS.saturating_sub(problems.len());
+        self.problems.truncate(room.max(1));
+        problems.append(&mut self.problems);
     }
 
     /// The fields of a map. Unknown ones are problems at once.
@@ -58,6 +69,7 @@ impl<'a> Reader<'a> {
         for (key, _) in entries
             .iter()
             .filter(|(key, _)| !known.contains(&key.text.as_str()))
+            .take(MAX_PROBLEMS)
         {
             let full = join(path, &key.text);
             self.fail(

@@ -62,7 +62,7 @@ pub use build_method::{KUSTOMIZATIONS, note_build_method};
 pub use closest::{closest, did_you_mean};
 pub use config::{Policies, configuration, with_policies};
 pub use deployable::{Deployable, FolderType, base_folders, deployable_at, deployable_folders};
-pub use encrypted::is_encrypted;
+pub use encrypted::{encrypted_files, is_encrypted};
 pub use excludes::leaves_out;
 pub use inputs::{config_maps_of, digests_of, inputs_of, references, scale_of};
 pub use manifests::{MAX_OBJECTS, Rendered, RenderedObject, checked_manifests, manifests};
@@ -75,6 +75,6 @@ pub use sources::{Dependency, Kustomization, dependencies, kustomization, source
 pub use splits::{Backend, Split, may_split, splits};
 pub use wiring::{Wiring, wiring_problems};
 pub use yaml::{
-    Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, values_of,
-    written,
+    Entry, Form, Hint, Layout, Style, Written, YamlBudget, hint, is_json, is_over_budget, spelled,
+    text_of, values, values_of, written,
 };

@@ -2,12 +2,18 @@
 
 use crate::yaml::{Content, Key, Node};
 
+/// Longest `kind` or `apiVersion` that items get: a group of 253 bytes with its version. Each item takes a copy.
+const MAX_TYPE_BYTES: usize = 320;
+
 /// The fields that a list gives its items; none for a plain `List`.
 pub(crate) struct ItemType(Vec<(&'static str, String)>);
 
 impl ItemType {
     pub(crate) fn of(list: &Node) -> Self {
-        let text = |field| list.get(field).and_then(Node::text);
+        let text = |field| {
+            let text = list.get(field).and_then(Node::text);
+            text.filter(|text| text.len() <= MAX_TYPE_BYTES)
+        };
         let kind = text("kind").and_then(|kind| kind.strip_suffix("List"));
         let Some(kind) = kind.filter(|kind| !kind.is_empty()) else {
             return Self(Vec::new());

@@ -16,7 +16,9 @@ use crate::schedule::strays;
 use crate::scopes::KindScopes;
 use crate::skipped::{Foreign, Place, Skipped};
 use crate::strip::strip;
-use crate::yaml::{Content, MAX_NODES, Node, Position, documents, problem, text_of};
+use crate::yaml::{
+    Content, Excess, Node, Position, YamlBudget, documents, is_over_budget, problem, text_of,
+};
 use regraft_model::apply::KindScope;
 use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::inventory::{Doubt, Holds};
@@ -31,8 +33,6 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const MAX_OBJECTS: usize = 10_000;
 /// Deepest nesting of `List` objects.
 const MAX_LIST_DEPTH: usize = 4;
-/// Most values to parse in hidden files, which are only inspected.
-const MAX_HIDDEN_NODES: usize = 200_000;
 /// Most words kept of files with errors.
 const MAX_UNCLEAR_WORDS: usize = 50_000;
 /// Longest name that an object may have, in bytes.
@@ -143,7 +143,6 @@ fn render(application: &Application, tree: &SourceTree, validation: Validation) 
     };
     let mut render = Render {
         validation,
-        budget: MAX_NODES,
         ..Render::default()
     };
     if !application.build.is_nothing() {
@@ -201,8 +200,7 @@ enum Validation {
 #[derive(Default)]
 struct Render {
     validation: Validation,
-    /// Values that may still be read.
-    budget: usize,
+    budget: YamlBudget,
     files: usize,
     found: Vec<RenderedObject>,
     problems: Vec<Problem>,
@@ -235,10 +233,7 @@ impl Render {
         } else if let Some(size) = found.cut {
             self.skip(place.too_large(size, bytes));
         } else if let Some(built) = found.decrypted {
-            self.problems.extend_from_slice(&built.problems);
-            for (object, location) in &built.objects {
-                self.built_object(place, object, location);
-            }
+            self.decrypted(place, bytes, built);
         } else if is_lfs_pointer(bytes) {
             self.skip(place.lfs_pointer());
         } else if bytes.trim_ascii().is_empty() {
@@ -256,6 +251,17 @@ impl Render {
         }
     }
 
+    /// The helper sees one file at a time, so the ciphertext is charged here with the rest of the application.
+    fn decrypted(&mut self, place: Place<'_>, ciphertext: &[u8], built: &Built) {
+        if let Some(refusal) = self.budget.refusal(place.at, ciphertext) {
+            return self.problems.push(refusal);
+        }
+        self.problems.extend_from_slice(&built.problems);
+        for (object, location) in &built.objects {
+            self.built_object(place, object, location);
+        }
+    }
+
     fn built_object(&mut self, place: Place<'_>, object: &Object, location: &Location) {
         let known = self.problems.len();
         self.document(place, Node::of(object.0.clone(), position(location)), 0);
@@ -269,8 +275,7 @@ impl Render {
         let mut foreign = Vec::new();
         for broken in broken {
             // A file that exhausts the shared budget is an error, manifest or not.
-            let is_error = broken.problem.reason == "TooManyValues";
-            if is_error || may_be_manifest(&broken.text) {
+            if is_over_budget(&broken.problem) || may_be_manifest(&broken.text) {
                 self.problems.push(broken.problem)
             } else {
                 let at = position(&broken.problem.location);
@@ -296,7 +301,7 @@ impl Render {
     /// Parses hidden files only to learn their objects, and applies none.
     fn scan_hidden(&mut self, files: Vec<(String, Found<'_>)>) {
         let mut quiet = Render {
-            budget: MAX_HIDDEN_NODES,
+            budget: YamlBudget::for_inspection(),
             ..Render::default()
         };
         for (below, found) in files {
@@ -309,6 +314,14 @@ impl Render {
 
     /// An object, or a list of them.
     fn document(&mut self, place: Place<'_>, node: Node, depth: usize) {
+        if self.budget.has_too_many_errors() {
+            let is_reported =
+                |last: &Problem| is_over_budget(last) && last.location.file == place.at;
+            if !self.problems.last().is_some_and(is_reported) {
+                self.problems.push(Excess::Errors.at(node.at.of(place.at)));
+            }
+            return;
+        }
         let is_list = node
             .get("kind")
             .and_then(Node::text)
@@ -322,6 +335,7 @@ impl Render {
             return;
         }
         if depth >= MAX_LIST_DEPTH {
+            self.budget.note_errors(1);
             self.problems.push(problem(
                 node.at.of(place.at),
                 "TooDeep",
@@ -352,6 +366,7 @@ impl Render {
             kubernetes::check(&mut reader, &node);
         }
         let good = reader.problems.is_empty();
+        self.budget.note_errors(reader.problems.len());
         self.problems.append(&mut reader.problems);
         if !good {
             return;

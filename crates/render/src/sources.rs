@@ -2,7 +2,7 @@
 
 use crate::fields::{Fields, Reader, excerpt};
 use crate::spec;
-use crate::yaml::{Content, MAX_NODES, Node, Position, documents};
+use crate::yaml::{Content, Node, Position, YamlBudget, documents};
 use regraft_model::Location;
 use regraft_model::config::Application;
 use regraft_model::sources::{
@@ -130,8 +130,7 @@ pub fn source_location(application: &Application, name: &str, bytes: &[u8]) -> L
 }
 
 fn parsed(file: &str, bytes: &[u8]) -> Vec<Node> {
-    let mut budget = MAX_NODES;
-    documents(file, bytes, &mut budget).0
+    documents(file, bytes, &mut YamlBudget::default()).0
 }
 
 /// Reads `source`, `extraSources` and `submodules`.

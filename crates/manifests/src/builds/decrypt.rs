@@ -8,7 +8,7 @@ use regraft_model::config::Application;
 use regraft_model::git::History;
 use regraft_model::id::RepositoryName;
 use regraft_model::source::{Built, SourceFile, SourceTree};
-use regraft_render::{is_encrypted, leaves_out};
+use regraft_render::encrypted_files;
 use std::sync::Arc;
 
 /// A key, and the repositories that may use it.
@@ -46,12 +46,12 @@ impl Builds {
 
     /// Adds the objects of the encrypted files to a folder of plain manifests.
     pub fn decrypted(&self, mut tree: SourceTree, application: &Application) -> SourceTree {
-        for (path, file) in tree.files.iter().chain(&tree.beyond.files) {
-            if is_encrypted(path, &file.bytes) && !leaves_out(application, path) {
-                let built = self.open(path, file, application);
-                tree.decrypted.insert(file.blob.clone(), Arc::new(built));
-            }
+        let mut decrypted = Vec::new();
+        for (path, file) in encrypted_files(application, &tree) {
+            let built = self.open(path, file, application);
+            decrypted.push((file.blob.clone(), Arc::new(built)));
         }
+        tree.decrypted.extend(decrypted);
         tree
     }
 

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// Longest name: it becomes the value of a label.
 const MAX_NAME_CHARS: usize = 63;
+/// Most known names that an error lists. Each of thousands of errors may have that list.
+const MAX_LISTED_NAMES: usize = 50;
 
 /// An object of the configuration whose kind is known and whose spec is not read yet.
 pub(super) struct Draft<'a> {
@@ -47,7 +49,7 @@ impl Draft<'_> {
             .fields(self.spec.unwrap_or(&empty), "spec", names(self.kind))
             .map(|fields| parse(&mut reader, fields));
         let good = self.is_good && reader.problems.is_empty();
-        problems.append(&mut reader.problems);
+        reader.report_to(problems);
         value.filter(|_| good)
     }
 }
@@ -173,6 +175,8 @@ impl<'a> Names<'a> {
             .collect();
         let listed = if known.is_empty() {
             "there are none".to_owned()
+        } else if known.len() > MAX_LISTED_NAMES {
+            format!("there are {}", known.len())
         } else {
             format!("known: {}", known.join(", "))
         };

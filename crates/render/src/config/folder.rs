@@ -3,16 +3,19 @@
 use crate::boundary::{healing_stopped, may_limit};
 use crate::files::{Missed, files};
 use crate::skipped::Place;
-use crate::yaml::{Content, MAX_NODES, Node, documents};
+use crate::yaml::{Content, Node, YamlBudget, documents, problem};
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::source::is_manifest_name;
 use regraft_model::source::links::Lost;
-use regraft_model::{Problem, Severity, SourceTree};
+use regraft_model::{Location, Problem, Severity, SourceTree};
 use std::collections::BTreeSet;
+
+/// Most objects: five for each of the applications that a repository may have. Each can cause errors.
+const MAX_OBJECTS: usize = 100_000;
 
 /// All documents below the configuration folder.
 pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
-    let (mut all, mut problems, mut budget) = (Vec::new(), Vec::new(), MAX_NODES);
+    let (mut all, mut problems, mut budget) = (Vec::new(), Vec::new(), YamlBudget::default());
     let files = files(tree, CONFIG_FOLDER);
     for (path, missed) in &files.missed {
         let mut problem = place(path).missed(missed).problem;
@@ -51,9 +54,25 @@ pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
         let nodes = nodes
             .into_iter()
             .filter(|node| node.content != Content::Null);
-        all.extend(nodes.map(|node| (found.at.to_owned(), node)));
+        for node in nodes {
+            if all.len() == MAX_OBJECTS {
+                problems.extend(too_many_objects(node.at.of(found.at)));
+                return (all, problems);
+            }
+            all.push((found.at.to_owned(), node));
+        }
     }
     (all, problems)
+}
+
+/// The unread rest may hold a Boundary.
+fn too_many_objects(location: Location) -> [Problem; 2] {
+    let why = format!("{CONFIG_FOLDER} has more than {MAX_OBJECTS} objects");
+    let action = "move applications to another repository";
+    [
+        healing_stopped(location.clone(), &why),
+        problem(location, "TooManyObjects", why, action),
+    ]
 }
 
 /// Whether an unread entry may hold configuration: its name is that of a manifest or a folder. A link out of the repository

@@ -1,5 +1,6 @@
 //! Parser events to located nodes, with aliases and merges resolved and everything bounded.
 
+use super::budget::{Excess, Size, YamlBudget};
 use super::hint::{QUOTE_OR_FILL, hint, is_template};
 use super::scalar::plain;
 use super::{Content, Key, Node, Position, problem};
@@ -11,9 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Deepest nesting, aliases expanded. The deepest CRD schemas in use stay below 60.
 const MAX_DEPTH: usize = 100;
-/// Most values of all documents that are read together, aliases expanded: far above the largest applications, far below a
-/// memory problem.
-pub(crate) const MAX_NODES: usize = 2_000_000;
 
 /// Builds nodes from the events of one chunk.
 pub(super) struct Builder<'a> {
@@ -21,9 +19,7 @@ pub(super) struct Builder<'a> {
     first_line: u32,
     stack: Vec<Open>,
     anchors: BTreeMap<usize, Anchored>,
-    /// Values read so far, of at most `budget`.
-    nodes: usize,
-    budget: usize,
+    budget: &'a mut YamlBudget,
     documents: Vec<Node>,
 }
 
@@ -31,7 +27,7 @@ pub(super) struct Builder<'a> {
 struct Open {
     at: Position,
     anchor: usize,
-    nodes_before: usize,
+    size: Size,
     height: usize,
     holds: Holds,
 }
@@ -48,7 +44,7 @@ enum Holds {
 /// A node that aliases may repeat, with its cost.
 struct Anchored {
     node: Node,
-    nodes: usize,
+    size: Size,
     height: usize,
 }
 
@@ -65,24 +61,21 @@ pub(super) fn events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span
 }
 
 impl<'a> Builder<'a> {
-    pub(super) fn new(file: &'a str, first_line: u32, budget: usize) -> Self {
+    pub(super) fn new(file: &'a str, first_line: u32, budget: &'a mut YamlBudget) -> Self {
         Self {
             file,
             first_line,
             stack: Vec::new(),
             anchors: BTreeMap::new(),
-            nodes: 0,
             budget,
             documents: Vec::new(),
         }
     }
 
-    /// How many values were read.
-    pub(super) fn nodes(&self) -> usize {
-        self.nodes
-    }
-
     pub(super) fn read(&mut self, text: &str) -> Outcome<Vec<Node>> {
+        if let Some(excess) = self.budget.end() {
+            return Err(self.over_budget(excess, self.position(1, 0)));
+        }
         for event in events(text) {
             let (event, span) =
                 event.map_err(|error| Box::new(self.syntax_problem(text, &error)))?;
@@ -140,7 +133,7 @@ impl<'a> Builder<'a> {
             }
             Event::SequenceStart(_, anchor, tag) => {
                 self.expect_tag(tag.as_deref(), "seq", at)?;
-                self.open(at, anchor, Holds::List(Vec::new()))
+                self.open(at, anchor, Size::LIST, Holds::List(Vec::new()))
             }
             Event::MappingStart(_, anchor, tag) => {
                 self.expect_tag(tag.as_deref(), "map", at)?;
@@ -148,6 +141,7 @@ impl<'a> Builder<'a> {
                 self.open(
                     at,
                     anchor,
+                    Size::MAP,
                     Holds::Map {
                         entries,
                         key: None,
@@ -170,6 +164,8 @@ impl<'a> Builder<'a> {
         tag: Option<&Tag>,
         at: Position,
     ) -> Outcome<()> {
+        let size = Size::of_scalar(text);
+        self.write(size, at)?;
         let content = match (tag.map(|tag| tag.core_suffix()), style) {
             (None, ScalarStyle::Plain) => self.plain(text, at)?,
             (None, _) | (Some(Some("str")), _) => Content::Text(text.to_owned()),
@@ -177,8 +173,8 @@ impl<'a> Builder<'a> {
             _ => return Err(self.unknown_tag(tag, at)),
         };
         let node = Node { at, content };
-        self.remember(anchor, &node, 1, 0);
-        self.add(node, 1, 0, Some((text, style)))
+        self.remember(anchor, &node, size, 0)?;
+        self.add(node, size, 0, Some((text, style)))
     }
 
     fn plain(&self, text: &str, at: Position) -> Outcome<Content> {
@@ -210,14 +206,15 @@ impl<'a> Builder<'a> {
         ))
     }
 
-    fn open(&mut self, at: Position, anchor: usize, holds: Holds) -> Outcome<()> {
+    fn open(&mut self, at: Position, anchor: usize, size: Size, holds: Holds) -> Outcome<()> {
         if self.stack.len() >= MAX_DEPTH {
             return Err(self.too_deep(at));
         }
+        self.write(size, at)?;
         self.stack.push(Open {
             at,
             anchor,
-            nodes_before: self.nodes,
+            size,
             height: 0,
             holds,
         });
@@ -228,8 +225,12 @@ impl<'a> Builder<'a> {
         let Some(open) = self.stack.pop() else {
             return Ok(());
         };
+        // A vector has room for four items from its first one on, which the budget does not cover.
         let content = match open.holds {
-            Holds::List(items) => Content::List(items),
+            Holds::List(mut items) => {
+                items.shrink_to_fit();
+                Content::List(items)
+            }
             Holds::Map {
                 mut entries,
                 merges,
@@ -237,6 +238,7 @@ impl<'a> Builder<'a> {
             } => {
                 self.merge(&mut entries, merges)?;
                 self.expect_distinct(&entries)?;
+                entries.shrink_to_fit();
                 Content::Map(entries)
             }
         };
@@ -244,9 +246,8 @@ impl<'a> Builder<'a> {
             at: open.at,
             content,
         };
-        let nodes = self.nodes - open.nodes_before + 1;
-        self.remember(open.anchor, &node, nodes, open.height + 1);
-        self.add(node, 1, open.height + 1, None)
+        self.remember(open.anchor, &node, open.size, open.height + 1)?;
+        self.add(node, open.size, open.height + 1, None)
     }
 
     fn alias(&mut self, id: usize, at: Position) -> Outcome<()> {
@@ -258,49 +259,50 @@ impl<'a> Builder<'a> {
                 "write the value out",
             )));
         };
-        let (nodes, height) = (anchored.nodes, anchored.height);
-        if self.nodes.saturating_add(nodes) > self.budget {
-            return Err(self.too_many(at));
+        let (size, height) = (anchored.size, anchored.height);
+        if let Err(excess) = self.budget.repeat(size) {
+            return Err(self.over_budget(excess, at));
         }
         if self.stack.len() + height > MAX_DEPTH {
             return Err(self.too_deep(at));
         }
         let node = anchored.node.clone();
-        self.add(node, nodes, height, None)
+        self.add(node, size, height, None)
     }
 
-    fn remember(&mut self, anchor: usize, node: &Node, nodes: usize, height: usize) {
-        if anchor != 0 {
-            let node = node.clone();
-            self.anchors.insert(
-                anchor,
-                Anchored {
-                    node,
-                    nodes,
-                    height,
-                },
-            );
+    /// Keeps a copy for aliases. It is charged too: nested anchors multiply a value without any alias.
+    fn remember(&mut self, anchor: usize, node: &Node, size: Size, height: usize) -> Outcome<()> {
+        if anchor == 0 {
+            return Ok(());
         }
+        if let Err(excess) = self.budget.repeat(Size { values: 0, ..size }) {
+            return Err(self.over_budget(excess, node.at));
+        }
+        let node = node.clone();
+        self.anchors.insert(anchor, Anchored { node, size, height });
+        Ok(())
+    }
+
+    fn write(&mut self, size: Size, at: Position) -> Outcome<()> {
+        let charged = self.budget.write(size);
+        charged.map_err(|excess| self.over_budget(excess, at))
     }
 
     /// Adds a finished node to its parent. `written` is the text of a scalar, which may be a key.
     fn add(
         &mut self,
         node: Node,
-        nodes: usize,
+        size: Size,
         height: usize,
         written: Option<(&str, ScalarStyle)>,
     ) -> Outcome<()> {
-        self.nodes = self.nodes.saturating_add(nodes);
-        if self.nodes > self.budget {
-            return Err(self.too_many(node.at));
-        }
         let (file, at) = (self.file, node.at);
         let Some(open) = self.stack.last_mut() else {
             self.documents.push(node);
             return Ok(());
         };
         open.height = open.height.max(height);
+        open.size += size;
         match &mut open.holds {
             Holds::List(items) => items.push(node),
             Holds::Map {
@@ -387,13 +389,8 @@ impl<'a> Builder<'a> {
         ))
     }
 
-    fn too_many(&self, at: Position) -> Box<Problem> {
-        Box::new(problem(
-            at.of(self.file),
-            "TooManyValues",
-            format!("the files expand to more than {MAX_NODES} values"),
-            "split it, or use fewer aliases",
-        ))
+    fn over_budget(&self, excess: Excess, at: Position) -> Box<Problem> {
+        Box::new(excess.at(at.of(self.file)))
     }
 
     fn position(&self, line: usize, column: usize) -> Position {

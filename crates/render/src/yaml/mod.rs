@@ -4,9 +4,10 @@
 //! `sigs.k8s.io/yaml`, that is YAML 1.1 in the places where it differs): plain `yes`, `on`, `y` are booleans, `0644`
 //! and `0o644` are octal, `1_000` is a number, `<<` merges; timestamps stay text; anything quoted stays text.
 //!
-//! Guarantees: never panics; depth, bytes and nodes (aliases expanded) are bounded; one broken document of a file
+//! Guarantees: never panics; depth, memory (aliases expanded) and errors are bounded; one broken document of a file
 //! leaves the others readable.
 
+mod budget;
 mod builder;
 mod hint;
 mod line;
@@ -15,8 +16,9 @@ mod spell;
 mod text;
 mod written;
 
+pub(crate) use budget::{Excess, MAX_ERRORS};
+pub use budget::{YamlBudget, is_over_budget};
 use builder::Builder;
-pub(crate) use builder::MAX_NODES;
 pub use hint::{Hint, hint};
 pub(crate) use hint::{OUTPUT_OF_HELM, is_template};
 use regraft_model::{Location, Problem, Severity};
@@ -147,9 +149,12 @@ pub(crate) struct Broken {
     pub(crate) text: String,
 }
 
-/// The readable documents of a file, and the problems of the others. Files that are read together share a `budget` of
-/// [`MAX_NODES`] values.
-pub(crate) fn documents(file: &str, bytes: &[u8], budget: &mut usize) -> (Vec<Node>, Vec<Broken>) {
+/// The readable documents of a file, and the problems of the others. Files that are read together share a `budget`.
+pub(crate) fn documents(
+    file: &str,
+    bytes: &[u8],
+    budget: &mut YamlBudget,
+) -> (Vec<Node>, Vec<Broken>) {
     let whole = |reason: &str, message: String, action: &str| {
         let broken = Broken {
             problem: problem(Position::default().of(file), reason, message, action),
@@ -181,17 +186,47 @@ pub(crate) fn documents(file: &str, bytes: &[u8], budget: &mut usize) -> (Vec<No
     };
     let (mut nodes, mut broken) = (Vec::new(), Vec::new());
     for chunk in chunks(text) {
-        let mut builder = Builder::new(file, chunk.first_line, *budget);
-        match builder.read(chunk.text) {
+        let read = Builder::new(file, chunk.first_line, budget).read(chunk.text);
+        match read {
             Ok(read) => nodes.extend(read),
-            Err(found) => broken.push(Broken {
-                problem: *found,
-                text: chunk.text.to_owned(),
-            }),
+            // One problem stands for the rest of the file.
+            Err(found) if is_over_budget(&found) && budget.end().is_some() => {
+                broken.push(Broken {
+                    problem: *found,
+                    text: text[chunk.start..].to_owned(),
+                });
+                break;
+            }
+            Err(found) => {
+                budget.note_errors(1);
+                broken.push(Broken {
+                    problem: *found,
+                    text: chunk.text.to_owned(),
+                });
+            }
         }
-        *budget = budget.saturating_sub(builder.nodes());
     }
     (nodes, broken)
+}
+
+impl YamlBudget {
+    /// The readable documents of a file with their places, and the problems of the others.
+    pub fn values(&mut self, file: &str, bytes: &[u8]) -> (Vec<(Location, Value)>, Vec<Problem>) {
+        let (nodes, broken) = documents(file, bytes, self);
+        let values = nodes
+            .into_iter()
+            .map(|node| (node.at.of(file), node.into_value()));
+        let problems = broken.into_iter().map(|document| document.problem);
+        (values.collect(), problems.collect())
+    }
+
+    /// Charges a file that another parser will read, and returns the problem if it does not fit. Other mistakes are left to that
+    /// parser.
+    pub fn refusal(&mut self, file: &str, bytes: &[u8]) -> Option<Problem> {
+        let (_, broken) = documents(file, bytes, self);
+        let mut problems = broken.into_iter().map(|document| document.problem);
+        problems.find(is_over_budget)
+    }
 }
 
 /// Whether a file is JSON, by its name.
@@ -202,19 +237,9 @@ pub fn is_json(file: &str) -> bool {
 /// The readable documents of a file as plain values, and the problems of the others.
 #[must_use]
 pub fn values_of(file: &str, bytes: &[u8]) -> (Vec<Value>, Vec<Problem>) {
-    let mut budget = MAX_NODES;
-    let (nodes, broken) = documents(file, bytes, &mut budget);
-    let values = nodes
-        .into_iter()
-        .map(Node::into_value)
-        .filter(|value| !value.is_null());
-    (
-        values.collect(),
-        broken
-            .into_iter()
-            .map(|document| document.problem)
-            .collect(),
-    )
+    let (values, problems) = YamlBudget::default().values(file, bytes);
+    let values = values.into_iter().map(|(_, value)| value);
+    (values.filter(|value| !value.is_null()).collect(), problems)
 }
 
 /// The first comment line, which YAML would read as the start of a key. No JSON string spans lines.

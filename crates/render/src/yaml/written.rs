@@ -3,7 +3,7 @@
 //! Guarantees: every range lies within the file, its byte-order mark counted. A file that is not UTF-8 gives nothing.
 
 use super::builder::events;
-use super::{Chunk, MAX_NODES, chunks, documents, is_json, needs_escape, text_of};
+use super::{Chunk, YamlBudget, chunks, is_json, needs_escape, text_of};
 use regraft_model::Location;
 use serde_json::Value;
 use serde_saphyr::granit_parser::{Event, ScalarStyle, Span, StructureStyle};
@@ -95,12 +95,7 @@ pub fn written(bytes: &[u8], location: &Location) -> Option<Written> {
 /// The readable documents of a file, each with the place that [`written`] finds it at.
 #[must_use]
 pub fn values(file: &str, bytes: &[u8]) -> Vec<(Location, Value)> {
-    let mut budget = MAX_NODES;
-    let (nodes, _) = documents(file, bytes, &mut budget);
-    let nodes = nodes.into_iter();
-    nodes
-        .map(|node| (node.at.of(file), node.into_value()))
-        .collect()
+    YamlBudget::default().values(file, bytes).0
 }
 
 impl Written {

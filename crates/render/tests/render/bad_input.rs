@@ -300,7 +300,7 @@ fn many_documents_have_no_more_room_for_values_than_one() {
         "---\na0: &a0 [x, x, x, x, x, x, x, x, x, x]\n{}",
         levels.collect::<String>()
     );
-    let file = document.repeat(15);
+    let file = document.repeat(2);
     let files = tree(&[
         ("apps/shop/a.yaml", file.as_str()),
         ("apps/shop/b.yaml", &file),

@@ -13,4 +13,5 @@ mod operations;
 mod order;
 mod refused;
 mod shop;
+mod sizes;
 mod wiring;

@@ -183,8 +183,9 @@ impl Reading<'_> {
             self.repository.tree(self.revision)?,
         );
         let mut objects = Vec::new();
+        let mut budget = regraft_render::YamlBudget::default();
         for path in files.keys().filter(|path| is_manifest_name(path)) {
-            let documents = regraft_render::values(path, &tree.bytes(path)?).into_iter();
+            let documents = budget.values(path, &tree.bytes(path)?).0.into_iter();
             objects.extend(documents.map(|(location, value)| (Object(value), location)));
         }
         // Patches have the name of their object, and stay among the other files.
