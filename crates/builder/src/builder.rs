@@ -120,8 +120,10 @@ impl Builder {
                 return Ok(Arc::new(built.unpack()));
             }
         }
-        let (built, holds) = self.run(files, &request)?;
-        let built = Arc::new(Packed::of(&built, &key));
+        let (answer, holds) = self.run(files, &request)?;
+        let built = Arc::new(Packed::of(&answer, &key));
+        // Otherwise all objects would be in memory twice.
+        drop(answer);
         if holds == Holds::ForItsInputs {
             locked(&self.cache).keep(&key, &built);
         }

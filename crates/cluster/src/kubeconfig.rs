@@ -8,7 +8,12 @@ use kube::config::{
     AuthInfo, Cluster, ExecAuthCluster, Kubeconfig, KubeconfigError, LoadDataError,
 };
 use regraft_model::text::redact;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
+
+/// Bytes of a kubeconfig: two thousand clusters with their certificates. The library reads a file of any size; it bounds only
+/// what aliases expand to, at 64 MiB.
+const MAX_FILE_BYTES: u64 = 16 * 1024 * 1024;
 
 impl KubeconfigSource {
     /// URL of the API server, without asking it anything.
@@ -228,7 +233,14 @@ fn read(path: &Path) -> Result<Kubeconfig, Error> {
         path: path.to_owned(),
         reason,
     };
-    let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes))
+        .map_err(|error| failed(error.to_string()))?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        let limit_mib = MAX_FILE_BYTES >> 20;
+        return Err(failed(format!("it is larger than {limit_mib} MiB")));
+    }
     if matches!(*bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) && !bytes.len().is_multiple_of(2) {
         // The library takes two bytes at a time without looking.
         return Err(failed("it is truncated UTF-16".to_owned()));
@@ -286,6 +298,24 @@ users:
         let good = |context| server(TWO, context).unwrap();
         assert_eq!(good(None), "https://a.example:6443");
         assert_eq!(good(Some("two")), "https://b.example:6443");
+    }
+
+    #[test]
+    fn a_kubeconfig_that_is_huge_or_expands_without_end_is_refused() {
+        let padded = format!("{TWO}# {}\n", "x".repeat(17 << 20));
+        assert_eq!(
+            server(&padded, None).unwrap_err(),
+            "it is larger than 16 MiB"
+        );
+        let with_copies = |count: usize| {
+            let (text, copies) = ("x".repeat(1 << 20), "*a, ".repeat(count));
+            server(
+                &format!("text: &a {text}\ncopies: [{copies}]\n\n\n\n\n{TWO}"),
+                None,
+            )
+        };
+        assert_eq!(with_copies(1).unwrap(), "https://a.example:6443");
+        assert!(with_copies(90).is_err());
     }
 
     #[test]

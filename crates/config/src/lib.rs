@@ -41,6 +41,7 @@ use regraft_model::id::{BranchName, MemberId, RepositoryName};
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::time::Seconds;
 use regraft_repo::CredentialsSource;
+use std::io::Read as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -218,10 +219,7 @@ const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The data folder that a file names, if it can be read; nothing is checked.
 pub fn data_dir(path: &Path) -> Option<PathBuf> {
-    let size = std::fs::metadata(path).ok()?.len();
-    let bytes = (size <= CONFIG_BYTES_MAX).then(|| std::fs::read(path).ok())??;
-    let text = regraft_render::text_of(&bytes).ok()?;
-    let schema = parse::parse("", &text).ok()?;
+    let schema = parse::parse("", &text(path).ok()?).ok()?;
     Some(path.parent()?.join(schema.data_dir.value))
 }
 
@@ -264,12 +262,24 @@ fn text(path: &Path) -> Result<String, Vec<Problem>> {
             "pass the right file with --config",
         ));
     }
-    let bytes = std::fs::read(path).map_err(|error| {
+    // A device or a pipe has no size, and may never end.
+    let mut bytes = Vec::new();
+    let opened = std::fs::File::open(path);
+    let read = opened.and_then(|file| file.take(CONFIG_BYTES_MAX + 1).read_to_end(&mut bytes));
+    let size = read.map_err(|error| {
         unreadable(
             format!("the member's configuration cannot be read: {error}"),
             "it must be a text file that this user may read",
         )
     })?;
+    if size as u64 > CONFIG_BYTES_MAX {
+        return Err(unreadable(
+            format!(
+                "the file has more than the {CONFIG_BYTES_MAX} bytes that a configuration can have"
+            ),
+            "pass the right file with --config",
+        ));
+    }
     let text = regraft_render::text_of(&bytes).map_err(|why| {
         unreadable(
             format!("the member's configuration {why}"),

@@ -2,6 +2,7 @@
 
 use super::schema::File;
 use regraft_model::problem::{Location, Problem, Severity};
+use regraft_render::YamlBudget;
 use serde_saphyr::{Error, UserMessageFormatter};
 
 /// Fields in which people would put a secret; the file may only say where it is.
@@ -32,6 +33,15 @@ pub(super) fn parse_as<T: serde::de::DeserializeOwned>(
     file: &str,
     text: &str,
 ) -> Result<T, Box<Mistake>> {
+    // The parser has a budget of its own, but a larger one, and its error does not say that aliases are the cause.
+    if let Some(problem) = YamlBudget::default().refusal(file, text.as_bytes()) {
+        return Err(Box::new(Mistake {
+            problem,
+            missing: None,
+            is_empty: false,
+            is_syntax: true,
+        }));
+    }
     let options = serde_saphyr::options! { with_snippet: false };
     serde_saphyr::from_str_with_options(text, options).map_err(|error| {
         let error: Error = error;

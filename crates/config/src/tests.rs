@@ -465,3 +465,15 @@ fn a_file_that_is_not_there_is_named() {
     let problems = read(Path::new("/nowhere/member.yaml"), Purpose::Run).unwrap_err();
     insta::assert_snapshot!(problems[0].to_string(), @r#"/nowhere/member.yaml: Unreadable: the member's configuration cannot be read: No such file or directory (os error 2) (pass its path with --config, or let `regraft up` write a configuration file; the shortest configuration has three lines: `member: {id: 1}`, `cluster: home` and `dataDir: data`)"#);
 }
+
+#[test]
+fn aliases_that_repeat_megabytes_are_refused_at_their_line_and_ordinary_ones_work() {
+    let teams = |aliases: &str| {
+        let name = "x".repeat(10_000);
+        format!("{GOOD}teams:\n  - {{name: a, role: viewer, groups: [&a {name}, {aliases}]}}\n")
+    };
+    assert_eq!(read_text(&teams("*a")).unwrap().teams[0].groups.len(), 2);
+    let refusal = check(&teams(&"*a, ".repeat(2_000)));
+    assert!(refusal.starts_with("member.yaml:5:"), "{refusal}");
+    assert!(refusal.contains("aliases"), "{refusal}");
+}

@@ -3,8 +3,7 @@
 use crate::excludes::Excludes;
 use crate::foreign::is_foreign;
 use crate::yaml::{Content, Node, YamlBudget, documents, text_of};
-use regraft_model::Problem;
-use regraft_model::{Application, SourceFile, SourceTree};
+use regraft_model::{Application, Problem, SourceFile, SourceTree};
 
 /// How each encrypted value begins.
 const CIPHER_MARK: &str = "ENC[AES256_GCM,data:";

@@ -5,10 +5,13 @@ use crate::error::problem;
 use crate::upstream::Upstream;
 use regraft_model::sources::{Source, is_commit_id};
 use regraft_model::{Location, Problem};
-use regraft_render::text_of;
+use regraft_render::{YamlBudget, text_of};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
+
+/// Bytes of a lock file: thousands of pins, where an application may have 64 remote inputs.
+const MAX_LOCK_BYTES: usize = 1024 * 1024;
 
 const HEADING: &str =
     "# Written by `regraft lock`. Members apply only the content that this file pins.\n";
@@ -42,7 +45,13 @@ impl Lock {
             let action = "restore it, or write it again with `regraft lock --update`";
             problem(location, "InvalidLock", "is not a valid lock file", action)
         };
+        if bytes.len() > MAX_LOCK_BYTES {
+            return Err(invalid(0));
+        }
         let text = text_of(bytes).map_err(|_| invalid(0))?;
+        if let Some(refusal) = YamlBudget::default().refusal(file, bytes) {
+            return Err(invalid(refusal.location.line.into()));
+        }
         let pins = serde_saphyr::from_str(&text).map(Self);
         pins.map_err(|error| invalid(error.location().map_or(0, |it| it.line())))
     }
@@ -78,5 +87,21 @@ impl std::fmt::Display for Pin {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let id = self.digest.strip_prefix("sha256:").unwrap_or(&self.commit);
         write!(f, "{} ({id:.8})", self.version)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_file_whose_aliases_repeat_megabytes_is_refused() {
+        let with_copies = |count: usize| {
+            let mut text = format!("first: &pin {{url: {}}}\n", "x".repeat(500_000));
+            text.extend((0..count).map(|number| format!("copy-{number}: *pin\n")));
+            Lock::parse("shop.lock", text.as_bytes())
+        };
+        assert_eq!(with_copies(1).unwrap().0.len(), 2);
+        assert_eq!(with_copies(50).err().unwrap().location.file, "shop.lock");
     }
 }

@@ -1,12 +1,12 @@
 //! The `index.yaml` of a Helm repository.
 
+use super::entries::{Charts, MAX_KEPT_BYTES, Unread, charts_in};
 use super::{Release, digest_of, download, oci};
 use crate::access::Access;
 use crate::error::Error;
 use crate::http::{Get, joined, parsed, shown};
 use crate::range::{best, none_fits};
 use regraft_render::did_you_mean;
-use serde::Deserialize;
 use std::collections::BTreeMap;
 use url::Url;
 
@@ -16,21 +16,6 @@ const MAX_INDEX_BYTES: usize = 128 * 1024 * 1024;
 pub(crate) struct Index {
     url: Url,
     charts: Charts,
-}
-
-/// Entries by chart. One null must not fail the whole index. The parser reads a null list as an empty one.
-type Charts = BTreeMap<String, Vec<Option<Entry>>>;
-
-#[derive(Deserialize)]
-struct File {
-    entries: Charts,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Entry {
-    version: Option<String>,
-    urls: Vec<Option<String>>,
 }
 
 impl Index {
@@ -43,24 +28,14 @@ impl Index {
             session: None,
         };
         let bytes = get.send(&url)?.body()?;
-        let options = serde_saphyr::options! {
-            // Helm writes a commit id such as `83e1234` without quotes, and the parser reads it as an infinite number.
-            non_finite_float_policy: serde_saphyr::NonFiniteFloatPolicy::AsString,
-            budget: serde_saphyr::budget! {
-                max_events: MAX_INDEX_BYTES,
-                max_nodes: MAX_INDEX_BYTES,
-                max_total_scalar_bytes: MAX_INDEX_BYTES,
-            },
-        };
-        let text = String::from_utf8_lossy(&bytes);
-        match serde_saphyr::from_str_with_options::<File>(&text, options) {
-            Ok(file) => Ok(Self {
-                url,
-                charts: file.entries,
+        match charts_in(&String::from_utf8_lossy(&bytes)) {
+            Ok(charts) => Ok(Self { url, charts }),
+            Err(Unread::TooLarge) => Err(Error::TooLarge {
+                what: format!("the list of versions in {}", shown(&url)),
+                limit_bytes: MAX_KEPT_BYTES as u64,
             }),
-            Err(error) => {
-                // The parser's message quotes the answer, which may hold a credential.
-                let line = error.location().map(|it| format!(" (line {})", it.line()));
+            Err(Unread::Invalid { line }) => {
+                let line = line.map(|line| format!(" (line {line})"));
                 Err(Error::Invalid(format!(
                     "{} is not a Helm repository index{}",
                     shown(&url),
@@ -80,8 +55,10 @@ impl Index {
             let hint = did_you_mean(name, self.charts.keys().map(String::as_str));
             Error::Missing(format!("the repository has no such chart{hint}"))
         })?;
-        let entries = entries.iter().rev().flatten();
-        let urls: BTreeMap<&str, &str> = entries.filter_map(Entry::version_and_url).collect();
+        let entries = entries.iter().rev();
+        let urls: BTreeMap<&str, &str> = entries
+            .map(|(version, url)| (version.as_str(), url.as_str()))
+            .collect();
         let versions: Vec<&str> = urls.keys().copied().collect();
         let version = best(wanted, &versions);
         let version = version.ok_or_else(|| Error::Missing(none_fits(wanted, &versions)))?;
@@ -106,14 +83,6 @@ impl Index {
                 .map(|_| digest_without_query(access, &url))
                 .transpose()?,
         })
-    }
-}
-
-impl Entry {
-    fn version_and_url(&self) -> Option<(&str, &str)> {
-        let version = self.version.as_deref().filter(|it| !it.is_empty())?;
-        let url = self.urls.iter().find_map(Option::as_deref)?;
-        Some((version, url))
     }
 }
 

@@ -1,7 +1,8 @@
 //! Charts of Helm repositories and OCI registries.
 
 pub(crate) mod archive;
-pub(crate) mod folder;
+pub(crate) mod entries;
+mod folder;
 pub(crate) mod index;
 pub(crate) mod oci;
 
