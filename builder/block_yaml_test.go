@@ -41,7 +41,7 @@ func checkBlockYAML(t *testing.T, text string) (isRead bool) {
 	if expected, err := yaml.YAMLToJSON([]byte(text)); err != nil || !bytes.Equal(converted, expected) {
 		t.Fatalf("%q gives\n%s\nand the library gives\n%s (%v)", text, converted, expected, err)
 	}
-	if jsonDepth(converted) >= maxDepth {
+	if measureJSON(converted).depth >= maxDepth {
 		t.Fatalf("%q is too deep", text)
 	}
 	return true

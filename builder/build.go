@@ -8,7 +8,7 @@ import (
 // build builds one folder. If it decrypts anything, further passes find the objects and messages that depend on secrets.
 func build(asked request, files *files, running func(file string)) built {
 	newPass := func(with *decryption) *pass {
-		return &pass{asked: asked, files: files, running: running, decrypter: newDecrypter(with)}
+		return &pass{asked: asked, files: files, running: running, decrypter: newDecrypter(with), limits: limits{running: running}}
 	}
 	first, reseeded := newPass(asked.Decryption), newPass(asked.Decryption)
 	reseeded.seedSuffix = " again"
@@ -44,6 +44,7 @@ type pass struct {
 	files     *files
 	running   func(file string)
 	decrypter *decrypter
+	limits    limits
 	// reads and assumed are those of the answer.
 	reads   chartReads
 	assumed string
@@ -82,8 +83,8 @@ func (p *pass) run() (answer built) {
 		return built{Problems: wrong}
 	}
 	objects, wrong = p.substitute(withoutLists(objects), variables)
-	if deep := checkDepth(objects); len(deep) > 0 {
-		return built{Problems: deep}
+	if excess := checkObjects(objects); len(excess) > 0 {
+		return built{Problems: excess}
 	}
 	if left := leftEncrypted(objects); len(left) > 0 {
 		return built{Problems: left}

@@ -35,7 +35,7 @@ func (p *pass) loadChart(folder string, from ...string) (*chart.Chart, error) {
 	if err != nil {
 		return nil, err
 	}
-	if wrong := checkChartFiles(folder, read); wrong != nil {
+	if wrong := p.limits.checkChartFiles(folder, read); wrong != nil {
 		return nil, wrong
 	}
 	for _, file := range read {

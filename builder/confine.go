@@ -14,13 +14,13 @@ import (
 
 // confine gives up what no build needs, for good: opening files, connections and programs, and more memory than a build
 // may take. It says what this system cannot do.
-func confine() (unconfined []string, err error) {
-	debug.SetMemoryLimit(memoryMax)
+func confine(allowed memoryLimits) (unconfined []string, err error) {
+	debug.SetMemoryLimit(int64(allowed.build))
 	// A small build makes some megabytes of garbage: with Go's default, each third one would wait for the collector.
 	debug.SetGCPercent(400)
 	// kustomize would ask servers for files. Each is refused before; this is for the one that is not.
 	http.DefaultTransport = refused{}
-	for resource, limit := range map[int]uint64{unix.RLIMIT_CORE: 0, unix.RLIMIT_DATA: memoryHard} {
+	for resource, limit := range map[int]uint64{unix.RLIMIT_CORE: 0, unix.RLIMIT_DATA: allowed.process} {
 		if err := unix.Setrlimit(resource, &unix.Rlimit{Cur: limit, Max: limit}); err != nil {
 			return nil, fmt.Errorf("limit the process: %w", err)
 		}

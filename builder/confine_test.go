@@ -26,7 +26,7 @@ func tryAll() {
 	if err != nil {
 		fmt.Println("listen:", err)
 	}
-	if _, err := confine(); err != nil {
+	if _, err := confine(allowedMemory()); err != nil {
 		fmt.Println("confine:", err)
 	}
 	tries := map[string]func() error{

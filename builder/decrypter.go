@@ -51,7 +51,7 @@ func (d *decrypter) open(file, name string, content []byte) (plain []byte, wrong
 	}()
 	encrypted = escapeJSON(bytes.ReplaceAll(encrypted, []byte("\r\n"), []byte("\n")))
 	format := formatOf(name, encrypted)
-	if wrong := checkLimits(file, encrypted); wrong != nil && !dotenvMark.Match(encrypted) && !iniMark.Match(encrypted) {
+	if wrong := new(limits).checkFile(file, encrypted); wrong != nil && !dotenvMark.Match(encrypted) && !iniMark.Match(encrypted) {
 		return nil, wrong
 	}
 	documents, err := format.read(encrypted)

@@ -87,7 +87,7 @@ func (h *helmBuild) mergeValues(merged, inline map[string]any) (map[string]any, 
 		h.chart.Values, merged = merged, map[string]any{}
 	}
 	for _, text := range options.Values {
-		if wrong := checkEmbedded(h.chartFile(), text); wrong != nil {
+		if wrong := h.pass.limits.checkEmbedded(h.chartFile(), text); wrong != nil {
 			return nil, []problem{*wrong}
 		}
 		values, err := loader.LoadValues(strings.NewReader(text))

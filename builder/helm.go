@@ -102,6 +102,7 @@ func (h *helmBuild) run() ([]object, []problem) {
 	random.isProbe = p.isProbe
 	functions := random.functions()
 	maps.Copy(functions, yamlWriters())
+	maps.Copy(functions, yamlReaders())
 	maps.Copy(functions, clocks(options.Context.now()))
 	running := func() string { return random.runs[len(random.runs)-1].file }
 	functions["lookup"] = func(_, kind, namespace, name string) map[string]any {
@@ -123,6 +124,8 @@ func (h *helmBuild) run() ([]object, []problem) {
 	rendered, err := engine.Engine{CustomTemplateFuncs: functions}.RenderWithContext(context.Background(), h.chart, values)
 	if err != nil && strings.Contains(err.Error(), errTooDeep.Error()) {
 		return nil, []problem{*tooDeepAt(h.explain(err).Place)}
+	} else if err != nil && strings.Contains(err.Error(), errTooManyValues.Error()) {
+		return nil, []problem{*tooManyValuesAt(h.explain(err).Place)}
 	} else if err != nil {
 		return nil, []problem{h.explain(err)}
 	}
@@ -250,7 +253,7 @@ func (p *pass) openValues(at string, found *node) ([]byte, *problem) {
 	if wrong != nil {
 		return nil, wrong
 	}
-	return content, notAMap(at, content)
+	return content, p.notAMap(at, content)
 }
 
 // addPlaces tells the random functions of all templates where they are.
@@ -421,7 +424,7 @@ func (h *helmBuild) documents(name, text string) ([]object, []problem) {
 			// Helm does not split those files, so only their last document gets that line.
 			part = strings.TrimSuffix(part, "\n")
 		}
-		converted, wrong, err := renderedToJSON(at, part)
+		converted, wrong, err := h.pass.limits.renderedToJSON(at, part)
 		if wrong != nil {
 			return nil, []problem{*wrong}
 		}

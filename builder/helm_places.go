@@ -114,7 +114,7 @@ func (h *helmBuild) invalid(err error) problem {
 	}
 	for asked, found := range h.files.known {
 		if name := path.Base(asked.Path); found.isFile() && (name == chartFile || name == valuesFile) {
-			if wrong := notAMap(asked.Path, plainText(name, found.bytes())); wrong != nil {
+			if wrong := h.pass.notAMap(asked.Path, plainText(name, found.bytes())); wrong != nil {
 				return *wrong
 			}
 		}
@@ -128,8 +128,8 @@ func (h *helmBuild) invalid(err error) problem {
 }
 
 // notAMap says why a file has no fields.
-func notAMap(file string, content []byte) *problem {
-	if wrong := checkLimits(file, content); wrong != nil {
+func (p *pass) notAMap(file string, content []byte) *problem {
+	if wrong := p.limits.checkFile(file, content); wrong != nil {
 		return wrong
 	}
 	var document yaml3.Node

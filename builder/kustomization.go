@@ -50,9 +50,9 @@ func isKustomization(file string) bool {
 }
 
 // readKustomization reads what a kustomization names. A file that is no YAML names nothing: kustomize says why.
-func readKustomization(file string, content []byte) (*kustomization, []problem) {
+func (p *pass) readKustomization(file string, content []byte) (*kustomization, []problem) {
 	k := &kustomization{file: file}
-	if wrong := checkLimits(file, content); wrong != nil {
+	if wrong := p.limits.checkFile(file, content); wrong != nil {
 		return k, []problem{*wrong}
 	}
 	var document yaml.Node
@@ -66,7 +66,7 @@ func readKustomization(file string, content []byte) (*kustomization, []problem) 
 	}
 	k.root = document.Content[0]
 	var problems []problem
-	if wrong := checkKustomization(k); wrong != nil {
+	if wrong := p.limits.checkKustomization(k); wrong != nil {
 		problems = append(problems, *wrong)
 	}
 	for field, value := range fields(k.root) {

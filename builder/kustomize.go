@@ -67,7 +67,7 @@ func (p *pass) kustomize(files *files, folder string, options kustomizeOptions) 
 	o.uses, o.inflated = map[string]map[string]reference{}, map[[2]string]string{}
 	o.added, o.ends = map[string]bool{}, map[string]bool{}
 	for _, patch := range options.Patches {
-		if wrong := checkEmbedded(place{File: folder}, patch.Patch); wrong != nil {
+		if wrong := p.limits.checkEmbedded(place{File: folder}, patch.Patch); wrong != nil {
 			wrong.Message = "a patch in `kustomize.patches` of the Application: " + wrong.Message
 			return nil, []problem{*wrong}
 		}
@@ -133,7 +133,7 @@ func (o *overlay) read(at string, content []byte) ([]byte, error) {
 	index := slices.IndexFunc(o.seen, func(k *kustomization) bool { return k.file == at })
 	isNew := index < 0
 	if isNew {
-		k, problems := readKustomization(at, content)
+		k, problems := o.pass.readKustomization(at, content)
 		index, o.seen = len(o.seen), append(o.seen, k)
 		o.refused = append(o.refused, problems...)
 		o.resolveNames(k)
@@ -164,7 +164,7 @@ func (o *overlay) prepared(at string, content []byte) ([]byte, *problem) {
 	}
 	// A schema describes objects, and may be deeper than they are.
 	if _, isSchema := uses["openapi"]; !isData && !isSchema {
-		if wrong := checkLimits(at, content); wrong != nil {
+		if wrong := o.pass.limits.checkFile(at, content); wrong != nil {
 			return nil, wrong
 		}
 	}

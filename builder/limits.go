@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path"
@@ -29,6 +30,15 @@ const (
 	maxAliasedValues = 100_000
 	// maxAliasedBytes bounds the text that they add: ten of the largest objects that a cluster stores.
 	maxAliasedBytes = 16 << 20
+	// aliasFactor lets the aliases of a whole build add that much, and this many times what its files write out. Otherwise
+	// many small files would add what one may not.
+	aliasFactor = 2
+	// maxObjectBytes bounds the memory that the built objects take in regraft. Plain manifests have the same limit.
+	maxObjectBytes = 256 << 20
+	// valueBytes and mapBytes are what regraft needs for each value, and besides for each map.
+	valueBytes, mapBytes = 32, 600
+	// largeFileBytes is the size from which a file is the likely cause if the build runs out of memory or time.
+	largeFileBytes = 1 << 20
 	// maxCopiedBytes bounds what the `copy` operations of one JSON patch add. Each can double an object.
 	maxCopiedBytes = 1 << 20
 )
@@ -49,44 +59,92 @@ func tooManyValuesAt(at place) *problem {
 	}
 }
 
-// checkLimits checks the YAML or JSON of a file. It leaves other mistakes to the reader of the file.
-func checkLimits(file string, content []byte) *problem {
-	if _, isWithinLimits := blockToJSON(string(content)); isWithinLimits {
-		return nil
-	}
-	expansion := expansion{file: file, anchors: map[*yaml.Node]extent{}}
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	for {
-		var document yaml.Node
-		if err := decoder.Decode(&document); err != nil {
-			if strings.Contains(err.Error(), "exceeded max depth") {
-				return tooDeepAt(place{File: file})
-			}
-			return nil
-		}
-		if _, wrong := expansion.measure(&document, -1); wrong != nil {
-			return wrong
-		}
-	}
+// limits checks the YAML that one pass reads: each text alone, and the aliases of all texts together. The zero value is ready.
+type limits struct {
+	// running hears of each large file before it is parsed.
+	running func(file string)
+	// counted are the texts in aliased and written. A pass may read one several times.
+	counted          map[countedText]bool
+	aliased, written extent
+}
+
+type countedText struct {
+	at     place
+	digest [sha256.Size]byte
+}
+
+// checkFile checks the YAML or JSON of a file. It leaves other mistakes to the reader of the file.
+func (l *limits) checkFile(file string, content []byte) *problem {
+	return l.check(place{File: file}, content)
 }
 
 // checkEmbedded checks YAML inside a string, such as an inline patch.
-func checkEmbedded(at place, text string) *problem {
-	wrong := checkLimits(at.File, []byte(text))
+func (l *limits) checkEmbedded(at place, text string) *problem {
+	wrong := l.check(at, []byte(text))
 	if wrong != nil {
 		wrong.Place = at
 	}
 	return wrong
 }
 
+func (l *limits) check(at place, content []byte) *problem {
+	if l.running != nil && len(content) >= largeFileBytes {
+		l.running(at.File)
+	}
+	text := expansion{file: at.File, anchors: map[*yaml.Node]extent{}}
+	if wrong := text.measureAll(content); wrong != nil || text.aliased.values == 0 {
+		return wrong
+	}
+	key := countedText{at, sha256.Sum256(content)}
+	if l.counted[key] {
+		return nil
+	}
+	aliased, written := l.aliased.plus(text.aliased), l.written.plus(text.written)
+	if aliased.values > maxAliasedValues+aliasFactor*written.values || aliased.bytes > maxAliasedBytes+aliasFactor*written.bytes {
+		wrong := tooManyValuesAt(at)
+		wrong.Message = "together with those of the files before it, " + wrong.Message
+		wrong.Action = "use fewer aliases, or split the application"
+		return wrong
+	}
+	if l.counted == nil {
+		l.counted = map[countedText]bool{}
+	}
+	l.counted[key], l.aliased, l.written = true, aliased, written
+	return nil
+}
+
+func (e *expansion) measureAll(content []byte) *problem {
+	if _, isWithinLimits := blockToJSON(string(content)); isWithinLimits {
+		return nil
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	for {
+		var document yaml.Node
+		if err := decoder.Decode(&document); err != nil {
+			if strings.Contains(err.Error(), "exceeded max depth") {
+				return tooDeepAt(place{File: e.file})
+			}
+			return nil
+		}
+		if _, wrong := e.measure(&document, -1); wrong != nil {
+			return wrong
+		}
+	}
+}
+
 // extent is the size of a value with its aliases expanded.
 type extent struct{ values, bytes, depth int }
+
+func (e extent) plus(other extent) extent {
+	return extent{e.values + other.values, e.bytes + other.bytes, max(e.depth, other.depth)}
+}
 
 // expansion measures the documents of one file without expanding them.
 type expansion struct {
 	file    string
 	anchors map[*yaml.Node]extent
-	aliased extent
+	// aliased is what the aliases add to what is written out.
+	aliased, written extent
 }
 
 func (e *expansion) measure(node *yaml.Node, depth int) (extent, *problem) {
@@ -97,14 +155,14 @@ func (e *expansion) measure(node *yaml.Node, depth int) (extent, *problem) {
 		if !isClosed || depth+size.depth > maxDepth {
 			return size, tooDeepAt(at)
 		}
-		e.aliased.values += size.values
-		e.aliased.bytes += size.bytes
+		e.aliased = e.aliased.plus(size)
 		if e.aliased.values > maxAliasedValues || e.aliased.bytes > maxAliasedBytes {
 			return size, tooManyValuesAt(at)
 		}
 		return size, nil
 	}
 	size := extent{values: 1, bytes: len(node.Value)}
+	e.written = e.written.plus(size)
 	if depth > maxDepth {
 		return size, tooDeepAt(at)
 	}
@@ -122,7 +180,7 @@ func (e *expansion) measure(node *yaml.Node, depth int) (extent, *problem) {
 }
 
 // checkKustomization checks the patches and plugin configurations that a kustomization holds as strings.
-func checkKustomization(k *kustomization) *problem {
+func (l *limits) checkKustomization(k *kustomization) *problem {
 	for field, list := range fields(k.root) {
 		if !slices.Contains(listsOfPathsOrText, field.Value) && !slices.Contains(listsWithPath, field.Value) {
 			continue
@@ -134,7 +192,7 @@ func checkKustomization(k *kustomization) *problem {
 			if item.Kind == yaml.AliasNode {
 				item = item.Alias
 			}
-			if wrong := checkEmbedded(k.at(item), item.Value); wrong != nil {
+			if wrong := l.checkEmbedded(k.at(item), item.Value); wrong != nil {
 				return wrong
 			}
 		}
@@ -146,17 +204,17 @@ func checkKustomization(k *kustomization) *problem {
 var chartDataFiles = []string{chartFile, valuesFile, schemaFile, "Chart.lock", "requirements.yaml", "requirements.lock"}
 
 // checkChartFiles checks a chart and the charts in it, packed ones too.
-func checkChartFiles(folder string, files []*archive.BufferedFile) *problem {
+func (l *limits) checkChartFiles(folder string, files []*archive.BufferedFile) *problem {
 	for _, file := range files {
 		var wrong *problem
 		parent := path.Dir(file.Name)
 		isOfChart := parent == "." || path.Base(path.Dir(parent)) == chartsFolder
 		if isOfChart && slices.Contains(chartDataFiles, path.Base(file.Name)) {
-			wrong = checkLimits(below(folder, file.Name), file.Data)
+			wrong = l.checkFile(below(folder, file.Name), file.Data)
 		} else if path.Base(parent) == chartsFolder && path.Ext(file.Name) == ".tgz" {
 			// Helm reports a damaged archive.
 			packed, _ := archive.LoadArchiveFiles(bytes.NewReader(file.Data))
-			wrong = checkChartFiles(below(folder, file.Name), packed)
+			wrong = l.checkChartFiles(below(folder, file.Name), packed)
 		}
 		if wrong != nil {
 			return wrong
@@ -166,19 +224,19 @@ func checkChartFiles(folder string, files []*archive.BufferedFile) *problem {
 }
 
 // renderedToJSON converts one document of a chart within the limits. Few documents need the second parse that checks those.
-func renderedToJSON(at place, document string) (converted []byte, wrong *problem, err error) {
+func (l *limits) renderedToJSON(at place, document string) (converted []byte, wrong *problem, err error) {
 	if converted, isRead := blockToJSON(document + "\n"); isRead {
 		return converted, nil, nil
 	}
 	if mayHaveAliases(document) {
-		if wrong := checkEmbedded(at, document); wrong != nil {
+		if wrong := l.checkEmbedded(at, document); wrong != nil {
 			return nil, wrong, nil
 		}
 	}
 	// Without aliases the cost follows the length, and the parser has its own bound on nesting.
 	converted, err = jsonyaml.YAMLToJSON([]byte(document + "\n"))
-	if err != nil || jsonDepth(converted) > maxDepth {
-		wrong = checkEmbedded(at, document)
+	if err != nil || measureJSON(converted).depth > maxDepth {
+		wrong = l.checkEmbedded(at, document)
 	}
 	return converted, wrong, err
 }
@@ -230,6 +288,40 @@ func yamlWriters() template.FuncMap {
 	}
 }
 
+var errTooManyValues = errors.New("the YAML that the template parses expands to too much")
+
+// yamlReaders are Helm's functions of the same names, with the limits of a file. Like those, they return other errors as data.
+func yamlReaders() template.FuncMap {
+	check := func(text string) error {
+		if mayHaveAliases(text) && new(limits).checkEmbedded(place{}, text) != nil {
+			return errTooManyValues
+		}
+		return nil
+	}
+	return template.FuncMap{
+		"fromYaml": func(text string) (map[string]any, error) {
+			read := map[string]any{}
+			if err := check(text); err != nil {
+				return nil, err
+			}
+			if err := jsonyaml.Unmarshal([]byte(text), &read); err != nil {
+				read["Error"] = err.Error()
+			}
+			return read, nil
+		},
+		"fromYamlArray": func(text string) ([]any, error) {
+			read := []any{}
+			if err := check(text); err != nil {
+				return nil, err
+			}
+			if err := jsonyaml.Unmarshal([]byte(text), &read); err != nil {
+				read = []any{err.Error()}
+			}
+			return read, nil
+		},
+	}
+}
+
 func isDeeper(value reflect.Value, levels int) bool {
 	if value.Kind() == reflect.Interface {
 		value = value.Elem()
@@ -244,18 +336,28 @@ func isDeeper(value reflect.Value, levels int) bool {
 	return false
 }
 
-// checkDepth checks the built objects: patches, templates and variables can nest what was flat.
-func checkDepth(objects []object) []problem {
+// checkObjects checks the built objects: patches, templates and variables can nest what was flat, and multiply what was small.
+func checkObjects(objects []object) []problem {
 	var problems []problem
+	total := 0
 	for _, built := range objects {
-		if jsonDepth(built.Object) > maxDepth+1 {
+		size := measureJSON(built.Object)
+		if size.depth > maxDepth+1 {
 			problems = append(problems, *tooDeepAt(built.Origin))
+		}
+		if total += size.bytes; total > maxObjectBytes {
+			return append(problems, problem{
+				Place: built.Origin, Reason: tooManyValues, Action: "split the application, or look for a loop that is too long",
+				Message: fmt.Sprintf("the objects up to here take more than %d MiB of memory", maxObjectBytes>>20),
+			})
 		}
 	}
 	return problems
 }
 
-func jsonDepth(content []byte) (deepest int) {
+// measureJSON returns the depth of a value, and the bytes that it takes once regraft has parsed it.
+func measureJSON(content []byte) extent {
+	size := extent{bytes: len(content)}
 	depth, isInString := 0, false
 	for i := 0; i < len(content); i++ {
 		switch char := content[i]; {
@@ -266,10 +368,16 @@ func jsonDepth(content []byte) (deepest int) {
 		case isInString:
 		case char == '{' || char == '[':
 			depth++
-			deepest = max(deepest, depth)
+			size.depth = max(size.depth, depth)
+			size.bytes += valueBytes
+			if char == '{' {
+				size.bytes += mapBytes
+			}
+		case char == ',' || char == ':':
+			size.bytes += valueBytes
 		case char == '}' || char == ']':
 			depth--
 		}
 	}
-	return deepest
+	return size
 }

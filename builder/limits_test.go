@@ -100,3 +100,46 @@ func TestOnlyADocumentThatCanHaveAliasesIsParsedTwice(t *testing.T) {
 		}
 	}
 }
+
+// repeating is an object whose aliases add 10 MB, which one file may.
+func repeating(name string) string {
+	return "{apiVersion: v1, kind: A, metadata: {name: " + name + "}, spec: [&a " + strings.Repeat("x", 100_000) + strings.Repeat(", *a", 100) + "]}\n"
+}
+
+func TestTheFilesOfABuildShareTheRoomForAliases(t *testing.T) {
+	for _, given := range []struct {
+		tool          tool
+		start, folder string
+	}{{toolKustomize, "", "app"}, {toolHelm, bareChart, "app/templates"}} {
+		files := given.start + "-- " + given.folder + "/a.yaml --\n" + repeating("a")
+		if found := told(t, folderOf(t, files), request{Tool: given.tool}); strings.Contains(found, tooManyValues) {
+			t.Errorf("%s refuses one file: %.200s", given.tool, found)
+		}
+		found := told(t, folderOf(t, files+"-- "+given.folder+"/b.yaml --\n"+repeating("b")), request{Tool: given.tool})
+		if !strings.Contains(found, given.folder+"/b.yaml:") || !strings.Contains(found, tooManyValues+": together with") {
+			t.Errorf("%s: %.200s", given.tool, found)
+		}
+	}
+}
+
+func TestATemplateCannotParseAnAliasBomb(t *testing.T) {
+	bomb := "[&a " + strings.Repeat("x", 100_000) + strings.Repeat(", *a", 1000) + "]"
+	for function, text := range map[string]string{"fromYaml": "a: " + bomb, "fromYamlArray": bomb} {
+		files := bareChart + "-- app/templates/a.yaml --\nkind: A\nsize: {{ " + function + " `" + text + "` | len }}"
+		contains(t, told(t, folderOf(t, files), request{Tool: toolHelm}), "app/templates/a.yaml:2:", tooManyValues)
+	}
+	files := bareChart + "-- app/templates/a.yaml --\napiVersion: v1\nkind: A\nmetadata: {name: a}\nb: {{ (fromYaml `{a: &a 7, b: *a}`).b }}\nc: {{ hasKey (fromYaml `[`) `Error` }}"
+	contains(t, told(t, folderOf(t, files), request{Tool: toolHelm}), `"b":7`, `"c":true`)
+}
+
+func TestObjectsThatWouldFillTheMemoryOfRegraftAreRefused(t *testing.T) {
+	// Each takes 2 MB here, and 170 MB as parsed maps.
+	maps := []byte(`{"spec":[` + strings.Repeat(`{"a":1},`, 250_000) + `{}]}`)
+	objects := []object{{Object: maps, Origin: place{File: "a.yaml"}}, {Object: maps, Origin: place{File: "b.yaml"}}}
+	if problems := checkObjects(objects[:1]); len(problems) > 0 {
+		t.Errorf("one object is refused: %v", problems)
+	}
+	if problems := checkObjects(objects); len(problems) != 1 || problems[0].Place.File != "b.yaml" {
+		t.Errorf("two objects: %v", problems)
+	}
+}

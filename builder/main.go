@@ -33,7 +33,8 @@ func main() {
 		return
 	}
 	line := newLine(os.Stdin, os.Stdout)
-	unconfined, err := confine()
+	allowed := allowedMemory()
+	unconfined, err := confine(allowed)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -41,7 +42,7 @@ func main() {
 	for {
 		var asked request
 		line.hear(&asked)
-		watch := newWatch(line, asked)
+		watch := newWatch(line, asked, allowed.build)
 		answer := build(asked, newFiles(line.look), watch.running)
 		watch.stop()
 		line.say(message{Built: &answer})

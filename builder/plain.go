@@ -13,7 +13,7 @@ import (
 func (p *pass) manifest(file string) ([]object, []problem) {
 	found := p.files.look(file)
 	content := plainText(file, found.bytes())
-	if wrong := checkLimits(found.At, content); wrong != nil {
+	if wrong := p.limits.checkFile(found.At, content); wrong != nil {
 		return nil, []problem{*wrong}
 	}
 	plain, wrong := p.decrypter.openManifest(found.At, content)

@@ -130,7 +130,7 @@ func (p *pass) referencedValues() (map[string]any, []problem) {
 			}
 		case value == placeholder && p.decrypter.keys == nil:
 		default:
-			if wrong := checkEmbedded(at, value); wrong != nil {
+			if wrong := p.limits.checkEmbedded(at, value); wrong != nil {
 				return nil, []problem{*wrong}
 			}
 			values, err := common.ReadValues([]byte(value))

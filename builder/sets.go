@@ -224,7 +224,7 @@ func slugify(arguments ...any) string {
 }
 
 func mustDecode[T any](text string) (value T) {
-	if wrong := checkEmbedded(place{}, text); wrong != nil {
+	if wrong := new(limits).checkEmbedded(place{}, text); wrong != nil {
 		panic(wrong)
 	}
 	if err := json.Unmarshal(must(yaml.YAMLToJSON([]byte(text))), &value); err != nil {

@@ -13,24 +13,22 @@ import (
 const (
 	// idleMax is what the process may keep between builds, in bytes.
 	idleMax = 96 << 20
-	// memoryMax ends a build, in bytes: a chart of 10,000 objects takes an eighth of it.
-	memoryMax = 768 << 20
-	// memoryHard is where the system ends the process, when memory grows faster than it is looked at.
-	memoryHard = 1536 << 20
 	// lookEvery is short beside the time in which a template fills the memory.
 	lookEvery = 20 * time.Millisecond
 )
 
 // watch ends a build that takes too much, and names the template that did. Nothing can stop one otherwise.
 type watch struct {
-	line    *line
-	asked   request
-	current atomic.Value
-	done    chan struct{}
+	line  *line
+	asked request
+	// memoryMax ends the build, in bytes.
+	memoryMax uint64
+	current   atomic.Value
+	done      chan struct{}
 }
 
-func newWatch(line *line, asked request) *watch {
-	w := &watch{line: line, asked: asked, done: make(chan struct{})}
+func newWatch(line *line, asked request, memoryMax uint64) *watch {
+	w := &watch{line: line, asked: asked, memoryMax: memoryMax, done: make(chan struct{})}
 	w.current.Store("")
 	go w.run()
 	return w
@@ -53,8 +51,8 @@ func (w *watch) run() {
 			if processorTime() > limit {
 				w.end("TooSlow", fmt.Sprintf("takes more than %d ms of CPU time", w.asked.PatienceMs))
 			}
-			if memory() > memoryMax {
-				w.end("TooLarge", fmt.Sprintf("takes more than %d MiB of memory", memoryMax>>20))
+			if memory() > w.memoryMax {
+				w.end("TooLarge", fmt.Sprintf("takes more than %d MiB of memory", w.memoryMax>>20))
 			}
 		}
 	}
