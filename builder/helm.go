@@ -290,11 +290,12 @@ func (h *helmBuild) objects(rendered map[string]string) ([]object, []problem) {
 	}
 	// Helm sorts whole files; the head of each document goes as a file of its own, so that it is known again.
 	documents, byName := map[string]string{}, map[string]object{}
-	for name, text := range rendered {
+	// In order, so that a limit of the whole build is always broken by the same template.
+	for _, name := range slices.Sorted(maps.Keys(rendered)) {
 		if strings.HasSuffix(name, "NOTES.txt") {
 			continue
 		}
-		found, wrong := h.documents(name, text)
+		found, wrong := h.documents(name, rendered[name])
 		problems = append(problems, wrong...)
 		for i, it := range found {
 			key := fmt.Sprintf("%s#%06d", name, i)
