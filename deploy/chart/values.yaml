@@ -48,7 +48,7 @@ repositories: []
 alongside:
   # Without `repositories`, regraft then only reads the cluster. For an agent, this section only grants rights.
   enabled: false
-  # Where the deployers run. Empty: all clusters.
+  # Where the deployers run. `[]`: all clusters. Without a value, as when all entries are commented out: none.
   clusters: []
   # regraft's cluster for an Argo CD server or name, or for a Flux kubeConfig's NAMESPACE/SECRET.
   destinations: {}

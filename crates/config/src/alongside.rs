@@ -1,23 +1,25 @@
 //! `alongside`: the applications of Flux and Argo CD.
 
 use crate::check::Check;
+use crate::schema::present;
 use crate::spanned::Spanned;
 use crate::{ClusterAccess, MemberConfig, Repository, schema};
 use regraft_alongside::{Allowed, GitAccess, Settings, Signing};
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::deployer::Remote;
 use regraft_model::{ClusterName, Mode, Seconds, Severity, SourceFile, SourceTree};
-use regraft_render::{did_you_mean, with_policies};
+use regraft_render::{Policies, did_you_mean, with_policies};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// regraft watches the applications of [Flux and Argo CD](../start/alongside.md), and repairs them by committing to Git.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Alongside")]
 pub(super) struct Written {
-    /// The clusters in which Flux or Argo CD runs. Default: `all that are not in destinations`. Example: `[east]`.
+    /// The clusters in which Flux or Argo CD runs; without entries, none. Default: `all that are not in destinations`. Example: `[east]`.
+    #[serde(default, deserialize_with = "present")]
     clusters: Option<Vec<Spanned<String>>>,
     /// Maps each remote cluster that Flux or Argo CD deploys to onto a cluster in `clusters`. The key is Argo CD's server or cluster
     /// name, or Flux's `kubeConfig` as `NAMESPACE/NAME`. Example: `{'https://east.example.com:6443': east}`.
@@ -67,23 +69,24 @@ struct Prefix {
 }
 
 /// A rule applies to the applications that match all of `names`, `namespaces`, `labels`, `clusters` and `previews`. In names, `*`
-/// stands for any characters.
+/// stands for any characters. With a list or map that has no entries, a rule that allows repairs matches nothing, and one that
+/// restricts them matches as if that key were absent.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "AlongsideRule")]
 struct Rule {
     /// Names of the Kustomization, HelmRelease or Application. Default: `all`. Example: `['shop-*']`.
-    #[serde(default)]
-    names: Vec<String>,
+    #[serde(default, deserialize_with = "present")]
+    names: Option<Vec<String>>,
     /// The namespace of that object, or the one that it deploys to. Default: `all`. Example: `[shop]`.
-    #[serde(default)]
-    namespaces: Vec<String>,
+    #[serde(default, deserialize_with = "present")]
+    namespaces: Option<Vec<String>>,
     /// Labels that the object must have. Example: `{team: shop}`.
-    #[serde(default)]
-    labels: BTreeMap<String, String>,
+    #[serde(default, deserialize_with = "present")]
+    labels: Option<BTreeMap<String, String>>,
     /// The cluster that the object deploys to. Default: `all`. Example: `[east]`.
-    #[serde(default)]
-    clusters: Vec<String>,
+    #[serde(default, deserialize_with = "present")]
+    clusters: Option<Vec<String>>,
     /// Selects only preview environments of pull requests. Without such a rule, regraft only observes previews. Example: `true`.
     #[serde(default)]
     previews: bool,
@@ -98,6 +101,50 @@ struct Rule {
     ignore: bool,
 }
 
+impl Rule {
+    fn has_empty_selector(&self) -> bool {
+        let mut lists = [&self.names, &self.namespaces, &self.clusters]
+            .into_iter()
+            .flatten();
+        lists.any(Vec::is_empty) || self.labels.as_ref().is_some_and(BTreeMap::is_empty)
+    }
+
+    /// The mode that it gives its applications.
+    fn resulting_mode(&self, policies: &Policies) -> Mode {
+        if self.ignore {
+            return Mode::Observe;
+        }
+        let policy = self
+            .policy
+            .as_ref()
+            .map_or("default", |name| name.value.as_str());
+        self.mode.unwrap_or_else(|| mode_of(policies, policy))
+    }
+}
+
+fn mode_of(policies: &Policies, name: &str) -> Mode {
+    let mode = policies.get(name).and_then(|(_, mode)| *mode);
+    mode.unwrap_or_default()
+}
+
+/// The positions of the rules that allow repairs, and have an empty selector: they match nothing.
+///
+/// A rule that keeps applications from a higher mode further down is a restriction. Without it regraft could do more than before,
+/// so it stays.
+fn void_rules(rules: &[Rule], policies: &Policies) -> BTreeSet<usize> {
+    let mut void = BTreeSet::new();
+    let mut highest_below = mode_of(policies, "default");
+    for (index, rule) in rules.iter().enumerate().rev() {
+        let mode = rule.resulting_mode(policies);
+        if rule.has_empty_selector() && mode > Mode::Observe && mode >= highest_below {
+            void.insert(index);
+        } else {
+            highest_below = highest_below.max(mode);
+        }
+    }
+    void
+}
+
 /// The valid section.
 #[derive(Clone, Debug, Default)]
 pub struct Alongside {
@@ -105,6 +152,8 @@ pub struct Alongside {
     pub settings: Settings,
     /// The credentials and keys of each entry of `settings.git`.
     entries: Vec<Repository>,
+    /// The positions of the written rules that match nothing, and are not in `settings`.
+    pub(crate) void_rules: BTreeSet<usize>,
 }
 
 impl Alongside {
@@ -216,9 +265,12 @@ pub(super) fn read(
     }
     // A Policy with a mistake is missing, although the file has it.
     let policies = (check.problems() == before).then_some(&settings.policies);
+    let void_rules = void_rules(&written.rules, &settings.policies);
     let rules = written.rules.into_iter();
     settings.rules = rules
         .map(|written| rule(check, written, policies))
+        .enumerate()
+        .filter_map(|(index, rule)| (!void_rules.contains(&index)).then_some(rule))
         .collect();
     let prefixes = Vec::from_iter(
         written
@@ -248,6 +300,7 @@ pub(super) fn read(
     Alongside {
         settings,
         entries: [&prefixes, repositories].concat(),
+        void_rules,
     }
 }
 
@@ -285,7 +338,7 @@ fn prefix(check: &mut Check<'_>, written: Prefix) -> Option<Repository> {
 fn rule(
     check: &mut Check<'_>,
     written: Rule,
-    policies: Option<&regraft_render::Policies>,
+    policies: Option<&Policies>,
 ) -> regraft_alongside::Rule {
     if let Some((name, policies)) = written.policy.as_ref().zip(policies)
         && check.looks_at_machine()
@@ -299,10 +352,10 @@ fn rule(
         );
     }
     regraft_alongside::Rule {
-        names: written.names,
-        namespaces: written.namespaces,
-        labels: written.labels,
-        clusters: written.clusters,
+        names: written.names.unwrap_or_default(),
+        namespaces: written.namespaces.unwrap_or_default(),
+        labels: written.labels.unwrap_or_default(),
+        clusters: written.clusters.unwrap_or_default(),
         previews: written.previews,
         mode: written.mode,
         policy: written.policy.map(|name| name.value),

@@ -16,6 +16,7 @@ mod clusters;
 mod config_folder;
 mod dashboard;
 mod decryption;
+mod empty_lists;
 mod files;
 mod forge;
 mod github_app;
@@ -51,6 +52,7 @@ pub use certificates::Certificates;
 pub use clusters::{ClusterAccess, Way};
 pub use config_folder::ConfigFolder;
 pub use dashboard::{Dashboard, Oidc, Token};
+pub use empty_lists::empty_lists;
 pub use forge::Forge;
 pub use keys::{SigningKey, TrustedKeys};
 pub use log_stores::LogStoreAccess;
@@ -310,7 +312,11 @@ pub fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Problem>>
         false => purpose,
     };
     match check::check(&file, &folder, schema, purpose) {
-        Ok(config) if problems.is_empty() => Ok(config),
+        Ok(mut config) if problems.is_empty() => {
+            let warnings = empty_lists::warnings(&file, &text, &config);
+            config.warnings.extend(warnings);
+            Ok(config)
+        }
         Ok(_) => Err(problems),
         Err(more) => {
             let is_new = |it: &Problem| !mend::may_follow(&read.problems, it);

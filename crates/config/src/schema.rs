@@ -38,7 +38,7 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) clusters: Vec<Cluster>,
     /// Repairs the applications that Flux or Argo CD deploys. Example: `{rules: [{mode: propose}]}`.
-    #[serde(default, deserialize_with = "null_is_empty")]
+    #[serde(default, deserialize_with = "present")]
     #[schemars(with = "super::alongside::Written")]
     pub(super) alongside: Option<super::alongside::Written>,
     /// Credentials of metrics services. Example: `[]`.
@@ -84,7 +84,8 @@ pub(super) struct File {
 pub(super) struct Decryption {
     /// File with age identities, or with an armored PGP key without a passphrase. Example: `age.key`.
     pub(super) key_file: Spanned<String>,
-    /// The repositories that may use it. Default: `all`. Example: `[fleet]`.
+    /// The repositories that may use it; without entries, none may. Default: `all`. Example: `[fleet]`.
+    #[serde(default, deserialize_with = "present")]
     pub(super) repositories: Option<Vec<Spanned<String>>>,
 }
 
@@ -194,7 +195,7 @@ pub(super) struct Repository {
     /// A [template](../integrate/forges.md#push-rules) for the branches of its proposals. Default: `regraft/{plan}`. Example: `'fix/OPS-1-regraft-{plan}'`.
     pub(super) proposal_branch: Option<Spanned<String>>,
     /// The keys whose commit signatures regraft trusts. Example: `{keyFiles: [team.asc]}`.
-    #[serde(default, deserialize_with = "not_null")]
+    #[serde(default, deserialize_with = "present")]
     #[schemars(with = "Verify")]
     pub(super) verify: Option<Verify>,
     /// The key with which regraft signs its commits. Example: `{keyFile: key}`.
@@ -213,16 +214,14 @@ pub(super) struct Verify {
     pub(super) key_files: Vec<Spanned<String>>,
 }
 
-/// An empty `alongside:` turns it on, with all defaults.
-fn null_is_empty<'de, D: serde::Deserializer<'de>>(
+/// Tells a key without a value from an absent one, which `Option` alone does not. The parser reads it as an empty list or map.
+///
+/// Every field whose absence grants more than its emptiness needs this: an empty `verify:` must not turn verification off, and a
+/// list whose entries are all commented out must not mean "all". An empty `alongside:` turns it on, with all defaults.
+pub(super) fn present<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(
     from: D,
-) -> Result<Option<super::alongside::Written>, D::Error> {
-    Ok(Some(Option::deserialize(from)?.unwrap_or_default()))
-}
-
-/// An empty `verify:` must not turn verification off.
-fn not_null<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Verify>, D::Error> {
-    Verify::deserialize(from).map(Some)
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
 }
 
 /// regraft [signs its commits](../run/security.md#sign-repairs) with this key.
@@ -270,7 +269,7 @@ pub(super) struct Source {
     pub(super) token_service: Option<Spanned<String>>,
     /// One of these keys must have [signed](../run/security.md#verify-sources) a pinned commit or its tag.
     /// Example: `{keyFiles: [vendor.asc]}`.
-    #[serde(default, deserialize_with = "not_null")]
+    #[serde(default, deserialize_with = "present")]
     #[schemars(with = "Verify")]
     pub(super) verify: Option<Verify>,
 }

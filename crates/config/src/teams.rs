@@ -1,6 +1,7 @@
 //! Teams: people with a role in a part of the fleet.
 
 use super::check::Check;
+use crate::schema::present;
 use crate::spanned::Spanned;
 use regraft_web::{Role, RoleRule, Team};
 use schemars::JsonSchema;
@@ -13,7 +14,7 @@ const MAX_TEAMS: usize = 1000;
 const USER_PREFIXES: [&str; 3] = ["user/", "token/", "oidc/"];
 
 /// Users with [a role in a part of the fleet](../run/security.md#teams). The role applies where `applications`, `namespaces` and
-/// `clusters` all match. A name may end in `*`.
+/// `clusters` all match. A name may end in `*`. A list without entries matches nothing.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[schemars(rename = "Team")]
@@ -32,10 +33,13 @@ pub(super) struct Written {
     #[serde(default)]
     logs: bool,
     /// The applications that the role applies to. Default: `all`. Example: `[shop, shop-*]`.
+    #[serde(default, deserialize_with = "present")]
     applications: Option<Vec<String>>,
     /// The `namespace` of the applications. Default: `all`. Example: `[shop]`.
+    #[serde(default, deserialize_with = "present")]
     namespaces: Option<Vec<String>>,
     /// The clusters that the role applies to. Default: `all`. Example: `[staging]`.
+    #[serde(default, deserialize_with = "present")]
     clusters: Option<Vec<String>>,
 }
 
@@ -95,18 +99,6 @@ fn team(check: &mut Check<'_>, written: &Written) -> Team {
             "write oidc/NAME, token/NAME, or user/NAME for a certificate",
         );
     }
-    let mut selector = |field: &str, names: &Option<Vec<String>>| {
-        if names.as_ref().is_some_and(Vec::is_empty) {
-            let message = format!("`{field}` of the team is empty");
-            check.wrong(
-                name,
-                "Empty",
-                message,
-                "list at least one, or leave the field out to mean all",
-            );
-        }
-        names.clone().unwrap_or_default()
-    };
     Team {
         name: name.value.clone(),
         users: written
@@ -117,8 +109,8 @@ fn team(check: &mut Check<'_>, written: &Written) -> Team {
         groups: written.groups.clone(),
         role: written.role,
         reads_logs: written.logs,
-        applications: selector("applications", &written.applications),
-        namespaces: selector("namespaces", &written.namespaces),
-        clusters: selector("clusters", &written.clusters),
+        applications: written.applications.clone(),
+        namespaces: written.namespaces.clone(),
+        clusters: written.clusters.clone(),
     }
 }

@@ -2,6 +2,7 @@
 
 mod application;
 mod draft;
+mod empty_lists;
 mod folder;
 mod healing;
 
@@ -89,6 +90,8 @@ fn read(
     fleet.boundaries = healing::boundaries(&drafts, &names, unlisted, &mut problems);
     fleet.runbooks = healing::runbooks(&drafts, &mut problems);
     operations(&drafts, files, &mut fleet, &mut problems);
+    let warnings = empty_lists::warnings(&documents, &problems);
+    problems.extend(warnings);
     problems.sort();
     let policies = names.policies.into_iter();
     (

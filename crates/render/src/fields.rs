@@ -278,13 +278,15 @@ impl<'a> Reader<'a> {
         &[]
     }
 
-    /// A list of texts.
+    /// A list of texts. A key without a value is an empty list, not an absent one: absent may mean "allow everything".
     pub(crate) fn texts<'n>(
         &mut self,
         fields: Fields<'n>,
         name: &str,
     ) -> Option<Vec<(&'n str, Position)>> {
-        let node = fields.get(name)?;
+        let Some(node) = fields.get(name) else {
+            return fields.has_key(name).then(Vec::new);
+        };
         let full = join(fields.path, name);
         if let Some(one) = node.text() {
             let message = format!("`{full}` must be a list of names, but is text");
@@ -343,6 +345,11 @@ impl<'a> Fields<'a> {
             .find(|(key, _)| key.text == name)
             .map(|(_, node)| node)
             .filter(|node| node.content != Content::Null)
+    }
+
+    /// Whether the key is written, with a value or without.
+    fn has_key(&self, name: &str) -> bool {
+        self.entries.iter().any(|(key, _)| key.text == name)
     }
 
     pub(crate) fn at(&self) -> Position {

@@ -33,7 +33,8 @@ pub struct Settings {
     pub teams: Vec<Team>,
 }
 
-/// People with a role in the targets that all three lists match. An empty list matches all, and a name may end in `*`.
+/// People with a role in the targets that all three lists match. An absent list matches all, an empty one nothing, and a
+/// name may end in `*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Team {
     /// Its name.
@@ -47,11 +48,11 @@ pub struct Team {
     /// Whether they may read the logs of pods there.
     pub reads_logs: bool,
     /// Names of applications.
-    pub applications: Vec<String>,
+    pub applications: Option<Vec<String>>,
     /// Namespaces of applications.
-    pub namespaces: Vec<String>,
+    pub namespaces: Option<Vec<String>>,
     /// Names of clusters.
-    pub clusters: Vec<String>,
+    pub clusters: Option<Vec<String>>,
 }
 
 impl Team {
@@ -68,13 +69,15 @@ impl Team {
     /// Whether its role holds for an application in a cluster.
     #[must_use]
     pub fn covers(&self, application: &Application, cluster: &ClusterName) -> bool {
-        let matches = |patterns: &[String], name: &str| {
+        let matches = |patterns: &Option<Vec<String>>, name: &str| {
             let fits = |pattern: &String| {
                 pattern
                     .strip_suffix('*')
                     .map_or(pattern == name, |start| name.starts_with(start))
             };
-            patterns.is_empty() || patterns.iter().any(fits)
+            patterns
+                .as_ref()
+                .is_none_or(|patterns| patterns.iter().any(fits))
         };
         matches(&self.applications, application.name.as_str())
             && matches(&self.namespaces, &application.namespace)
@@ -84,7 +87,7 @@ impl Team {
     /// Whether its role holds in the whole fleet.
     #[must_use]
     pub fn covers_all(&self) -> bool {
-        self.applications.is_empty() && self.namespaces.is_empty() && self.clusters.is_empty()
+        self.applications.is_none() && self.namespaces.is_none() && self.clusters.is_none()
     }
 }
 

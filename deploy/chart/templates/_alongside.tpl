@@ -12,6 +12,14 @@
 {{- range $field, $value := pick $given "clusters" "destinations" "rules" "annotations" "allow" -}}
   {{- if $value }}{{ $_ := set $section $field $value }}{{ end -}}
 {{- end -}}
+{{- /*
+Helm removes a key without a value, so `clusters:` with its entries commented out is missing here. That means none, not all. After
+`--reuse-values` from a chart without this section, the other defaults are missing too.
+*/ -}}
+{{- $hasDefaults := and (hasKey $given "destinations") (hasKey $given "annotations") -}}
+{{- if and $given.enabled (eq .Values.role "member") $hasDefaults (not (hasKey $given "clusters")) -}}
+  {{- $_ := set $section "clusters" list -}}
+{{- end -}}
 {{- with $given.git }}{{ $_ := set $section "git" (include "regraft.repositories" . | fromJsonArray) }}{{ end -}}
 {{- if $given.policies }}{{ $_ := set $section "policyFile" "policies.yaml" }}{{ end -}}
 {{- toJson $section -}}

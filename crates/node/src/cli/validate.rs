@@ -26,7 +26,9 @@ pub(crate) struct ValidateArgs {
 pub(super) fn run(args: &ValidateArgs, config: Option<&Path>) -> Result<(), Failure> {
     let sources = Sources::read(&args.folder)?.with_access(source_access(config));
     let sources = sources.compared_with(args.base.as_deref())?;
-    let document = validation(&sources, &args.folder)?;
+    let mut document = validation(&sources, &args.folder)?;
+    let of_member = config.into_iter().flat_map(regraft_config::empty_lists);
+    document.problems.extend(of_member);
     let beside = match sources.is_bare() {
         true => {
             "there is no `.regraft/` here, so regraft checked it as a plain folder of manifests\n"

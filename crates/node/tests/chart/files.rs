@@ -1,6 +1,6 @@
 //! The files and arguments that the chart gives to `regraft`.
 
-use crate::helm::{AGENT, EVERYTHING, HUB, Release, VARIANTS, items};
+use crate::helm::{AGENT, EVERYTHING, HUB, Release, VARIANTS, items, template};
 use serde_json::{Value, json};
 use std::process::{Command, Output};
 
@@ -105,4 +105,46 @@ fn extra_configuration_replaces_only_the_fields_that_it_names() {
     assert_eq!(receive["tls"]["cert"], "/secrets/public-tls/tls.crt");
     assert_eq!(receive["senders"][0]["tokenFile"], "/secrets/east/token");
     assert_eq!(file["tls"]["cert"], "/secrets/own-tls/tls.crt");
+}
+
+/// Renders the chart with a file of values.
+fn with_values(values: &str) -> Result<String, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), values).unwrap();
+    template(&["-f", file.path().to_str().unwrap()])
+}
+
+#[test]
+fn a_list_of_permissions_that_is_commented_out_never_means_all() {
+    let member_file = |values: &str| -> Value {
+        let release = Release::parse(&with_values(values).unwrap());
+        serde_saphyr::from_str(release.member_files()[0]).unwrap()
+    };
+    let hubs = |values: &str| member_file(values)["alongside"].get("clusters").cloned();
+    assert_eq!(hubs("alongside: {enabled: true}"), None);
+    assert_eq!(hubs("alongside: {enabled: true, clusters: []}"), None);
+    assert_eq!(
+        hubs("alongside: {enabled: true, clusters: null}"),
+        Some(json!([]))
+    );
+
+    // The member reads these keys as empty lists, so the chart must not drop them.
+    let team = "extraConfig: {teams: [{name: a, role: operator, groups: [a], applications: null}]}";
+    assert_eq!(
+        member_file(team)["teams"][0].get("applications"),
+        Some(&Value::Null)
+    );
+    let boundary = "alongside: {enabled: true, policies: [{kind: Boundary, metadata: {name: a}, spec: {allow: null}}]}";
+    let release = Release::parse(&with_values(boundary).unwrap());
+    assert!(release.file("policies.yaml").contains("allow: null"));
+
+    for values in [
+        "rbac: {apply: {namespaces: null}}",
+        "alongside: {enabled: true, rules: [{namespaces: null, mode: auto}]}",
+    ] {
+        assert!(
+            with_values(values).unwrap_err().contains("namespaces"),
+            "{values}"
+        );
+    }
 }

@@ -62,10 +62,11 @@ maps! {
         /// The [service account](../run/security.md#limit-an-application) that regraft impersonates for every write, dry run and
         /// deletion. For an account outside `namespace`, write `NAMESPACE/NAME`.
         serviceAccountName: String = "null", "deployer";
-        /// The kinds that the application may deploy; regraft refuses all others. A custom kind needs its group.
+        /// The kinds that the application may deploy; regraft refuses all others. A custom kind needs its group. Without entries,
+        /// it allows none.
         allowedKinds: Vec<String> = "[\"*\"]", "[Deployment, Service, \"*.cert-manager.io\"]";
         /// The namespaces that the application may deploy to. regraft also refuses cluster-scoped objects, unless `allowedKinds` lists
-        /// their kind.
+        /// their kind. Without entries, it allows none.
         allowedNamespaces: Vec<String> = "[\"*\"]", "[shop, shop-*]";
         /// What happens to its objects when the Application is removed from Git. A deletion waits for `regraft confirm-delete`.
         deletionPolicy: OneOf<DeletionPolicy> = "Orphan", "Delete";

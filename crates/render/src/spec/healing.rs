@@ -135,7 +135,7 @@ maps! {
         clusters: Vec<String> = "all", "[east]";
         /// The workloads that it covers.
         workloads: Vec<String> = "all", "[web]";
-        /// The only actions allowed there; `[]` allows none.
+        /// The only actions allowed there. Without entries, it allows none.
         allow: Vec<OneOf<Remedy>> = "all", "[rollback_deployment, scale_horizontal]";
         /// Makes every repair there require approval; `onApprovalTimeout` never approves it.
         critical: bool = "false", "true";

@@ -36,6 +36,8 @@ fn an_application_keeps_only_the_objects_that_its_lists_allow() {
         ("", "home near far shop bank role custom"),
         ("allowedKinds: []", ""),
         ("allowedNamespaces: []", ""),
+        ("allowedKinds: ", ""),
+        ("allowedNamespaces: null", ""),
         ("allowedKinds: [ConfigMap]", "home near far"),
         ("allowedKinds: [ConfigMap.example.com]", "custom"),
         (

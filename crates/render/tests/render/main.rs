@@ -5,6 +5,7 @@ mod bad_input;
 mod beside;
 mod decrypted;
 mod documented;
+mod empty_lists;
 mod exported;
 mod good_input;
 mod healing;

@@ -189,9 +189,9 @@ fn a_team_knows_a_person_without_the_display_name() {
         groups: Vec::new(),
         role: Role::Operator,
         reads_logs: false,
-        applications: Vec::new(),
-        namespaces: Vec::new(),
-        clusters: Vec::new(),
+        applications: None,
+        namespaces: None,
+        clusters: None,
     };
     let person = |account: Option<&str>| Person {
         name: "oidc/17 (ada)".to_owned(),

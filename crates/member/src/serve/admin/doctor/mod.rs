@@ -4,6 +4,7 @@
 
 mod clusters;
 mod coverage;
+mod empty_lists;
 mod outside;
 
 use super::caller::Caller;
@@ -72,6 +73,7 @@ pub(super) async fn doctor(
             }
         }
     }
+    checks.extend(empty_lists::checks(member).await);
     checks.extend(view.suspensions.values().map(|suspension| {
         let message = format!(
             "{} has suspended it, so regraft repairs nothing there",
