@@ -1,6 +1,7 @@
 //! The one loop over events. It has a thread of its own: deciding is computation, and must delay nobody's network.
 
 use super::inbox::{self, Inbox, Input};
+use super::set_aside::Reading;
 use regraft_engine::alerts::Alertmanager;
 use regraft_engine::{Effect, Event, ObjectHealth, Report, Scope, ServiceMetrics, SyncPreview};
 use regraft_model::Object;
@@ -9,6 +10,7 @@ use regraft_model::drill::DrillGround;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_process::clock;
 use regraft_process::failure::{Exit, Failure};
+use std::mem::ManuallyDrop;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
@@ -62,6 +64,11 @@ impl Engine {
     /// Hands an event over from a thread that may block.
     pub(super) fn tell_blocking(&self, event: Event) {
         self.0.send_blocking(Input::Event(Box::new(event)));
+    }
+
+    /// Lets a read last until the engine has handled its answer: the engine parses the files. The thread may block.
+    pub(super) fn finish_reading(&self, reading: Reading) {
+        self.0.send_blocking(Input::Reading(reading));
     }
 
     /// Hands over what is known of the Alertmanagers, waiting for room.
@@ -199,6 +206,8 @@ fn run(
     loop {
         let batch = inbox.next_batch();
         events.extend(batch.events);
+        // A panic here ends the member, so it must leave the marks of these inputs behind.
+        let readings = ManuallyDrop::new(batch.readings);
         if let Some(by_ms) = clock::follow() {
             tracing::warn!(
                 by_ms,
@@ -210,6 +219,7 @@ fn run(
             let effects = engine.on(events.drain(..), clock::now());
             events.extend(effects.into_iter().filter_map(&mut perform));
         }
+        drop(ManuallyDrop::into_inner(readings));
         if let Some(call) = batch.call {
             call(&mut engine);
         }

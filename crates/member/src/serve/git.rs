@@ -1,6 +1,7 @@
 //! Git work of one repository, on threads of its own: libgit2 blocks, and a slow remote must delay no other. One thread talks
 //! to the remote, one loads and builds new heads, and one or two read applications. A slow chart thus delays no fetch or push.
 
+mod inputs;
 mod lanes;
 mod load;
 mod loaded;
@@ -24,6 +25,7 @@ use super::engine::Engine;
 use super::gate::Gate;
 use super::metrics::{GitOperation, GitResult, Metrics};
 use super::secret;
+use super::set_aside::SetAside;
 use regraft_api::ProblemDocument;
 use regraft_config as config;
 use regraft_engine::Event;
@@ -88,6 +90,7 @@ pub(super) struct Shared {
     pub(super) engine: Engine,
     pub(super) metrics: Metrics,
     pub(super) builds: Arc<Builds>,
+    pub(super) set_aside: SetAside,
 }
 
 /// Whether a repository's `.regraft/` counts.
@@ -105,6 +108,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         engine,
         metrics,
         builds,
+        set_aside,
     } = shared.clone();
     let repository = open(config, &data_dir.join(CLONES))
         .map_err(|error| Failure::of(Exit::Usage, error.reason(), &error, error.next_action()))?;
@@ -129,6 +133,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         engine,
         metrics,
         builds,
+        set_aside,
     };
     let mut loader = Worker {
         role: Role::Reads,
@@ -151,7 +156,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
     thread(format!("load-{}", config.name), move || {
         while let Some(work) = loader.next_load(&loading) {
             let _open = loader.repository.keep_open();
-            loader.perform(work);
+            loader.perform_read(work);
         }
     })?;
     thread(format!("git-{}", config.name), move || {
@@ -331,6 +336,7 @@ struct Worker {
     engine: Engine,
     metrics: Metrics,
     builds: Arc<Builds>,
+    set_aside: SetAside,
 }
 
 impl Worker {

@@ -5,6 +5,7 @@
 //!
 //! Guarantees: a batch takes from both queues. Each queue keeps its order. A call runs after the events that were queued before it.
 
+use super::set_aside::Reading;
 use regraft_engine::Event;
 use std::task::Poll;
 use tokio::sync::mpsc;
@@ -20,6 +21,8 @@ pub(super) type Call = Box<dyn FnOnce(&mut regraft_engine::Engine) + Send>;
 pub(super) enum Input {
     Event(Box<Event>),
     Call(Call),
+    /// Ends once the events before it are handled.
+    Reading(Reading),
     End,
 }
 
@@ -41,6 +44,7 @@ pub(super) struct Inbox {
 pub(super) struct Batch {
     pub(super) events: Vec<Event>,
     pub(super) call: Option<Call>,
+    pub(super) readings: Vec<Reading>,
     pub(super) is_last: bool,
 }
 
@@ -105,6 +109,7 @@ impl Batch {
         match input {
             Input::Event(event) => self.events.push(*event),
             Input::Call(call) => self.call = Some(call),
+            Input::Reading(reading) => self.readings.push(reading),
             Input::End => self.is_last = true,
         }
     }

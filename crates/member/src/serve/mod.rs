@@ -49,6 +49,7 @@ mod releases;
 mod rights;
 mod runner;
 mod secret;
+mod set_aside;
 mod staged;
 mod start;
 mod state;

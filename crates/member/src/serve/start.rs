@@ -16,6 +16,7 @@ use super::recall::Recall;
 use super::receive::{self, Receiver};
 use super::refusal::{AFTER_HALT, not_started};
 use super::runner::Runner;
+use super::set_aside::{self, SetAside};
 use super::{EmptyFolder, admin, agents, announce, engine, follow, git, http, keep, webhook};
 use crate::log::PAGE;
 use data_encoding::HEXLOWER;
@@ -121,6 +122,10 @@ async fn run(
     (stop, ended): (&CancellationToken, &CancellationToken),
 ) -> Result<(), Failure> {
     let outcome = wait(&member.replica, &mut signals, ended).await;
+    // A panic of the engine may be the work of an input.
+    if !ended.is_cancelled() {
+        member.set_aside.close();
+    }
     let signalled_at = clock::instant();
     // Some tools send it to the process and to its group: that is once.
     let second_signal = async {
@@ -206,6 +211,7 @@ fn begin(
     }
     follow_until(&tasks, stop, announce::announce(Arc::clone(member)));
     follow_until(&tasks, stop, alerts::follow(Arc::clone(member)));
+    follow_until(&tasks, stop, set_aside::follow(Arc::clone(member)));
     follow_until(&tasks, stop, keep::keep(Arc::clone(member)));
     follow_until(&tasks, stop, super::intake::sweep(Arc::clone(member)));
     for topic in member.config.alert_topics.iter().cloned() {
@@ -287,7 +293,15 @@ fn build(
         tracked.collect(),
         &config.decryption,
     ));
+    let faults = MemberFaults::default();
+    let set_aside = SetAside::open(
+        &config.data_dir,
+        config.member,
+        faults.clone(),
+        clock::now(),
+    );
     let shared = git::Shared {
+        set_aside: set_aside.clone(),
         data_dir: config.data_dir.clone(),
         gate: Arc::new(Gate::new(replica, alerts.clone())),
         engine: engine.clone(),
@@ -297,7 +311,6 @@ fn build(
     let repositories = Arc::new(git::Repositories::start(&config, shared)?);
     let clusters = Arc::new(Clusters::new(&config, engine.clone()));
     let proposer = Proposer::start(replica, config.member, boot, &engine, &metrics, stop);
-    let faults = MemberFaults::default();
     let (admit, dry_runs) = super::admit::channel();
     let runner = Runner {
         admit,
@@ -334,6 +347,7 @@ fn build(
         memos: People::new(replica.clone(), config.member, &format!("{boot}-memos")),
         live: Live::default(),
         faults,
+        set_aside,
         sessions: super::web::LocalSessions::default(),
         alerts,
         replica: replica.clone(),

@@ -70,7 +70,7 @@ fn start_lane(name: &str, mut reader: Worker) -> Result<Lane, Failure> {
             let _open = reader.repository.keep_open();
             for work in std::iter::once(work).chain(reading.try_iter()) {
                 if !work.is_abandoned() {
-                    reader.perform(*work);
+                    reader.perform_read(*work);
                 }
             }
         }

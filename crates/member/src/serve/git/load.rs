@@ -11,6 +11,7 @@ mod tests;
 
 use super::reload::Incomplete;
 use super::{Loaded, Reader, Worker};
+use crate::serve::set_aside::Part;
 use queue::{Progress, Turns};
 use regraft_engine::Event;
 use regraft_manifests::Builds;
@@ -20,6 +21,7 @@ use regraft_model::id::{ApplicationName, RepositoryName};
 use regraft_model::problem::Problem;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
+use regraft_process::clock;
 use regraft_render::configuration;
 use regraft_repo::{Error, Repository};
 use std::collections::BTreeMap;
@@ -146,6 +148,9 @@ impl Worker {
         mut recorded: Vec<Application>,
     ) -> Result<Snapshot, Error> {
         self.ensure(revision)?;
+        let reading = self
+            .set_aside
+            .begin(self.input(revision, Part::Configuration));
         let mut snapshot = self.repository.snapshot(revision)?;
         if self.trusted == super::Trusted::Nothing {
             snapshot.config = SourceTree::default();
@@ -153,6 +158,7 @@ impl Worker {
         let kept = self.previous.lock();
         let kept = kept.unwrap_or_else(PoisonError::into_inner).take();
         let mut previous = Previous::or_parse(kept, &self.name, &snapshot.config);
+        drop(reading);
         let fleet = &previous.fleet;
         recorded.retain(|kept| !fleet.applications.contains_key(&kept.name));
 
@@ -166,10 +172,7 @@ impl Worker {
             &mut snapshot,
             &recorded,
             &self.repository,
-            move |application| {
-                let build = || inputs(&worker.reader(), &own, application);
-                worker.slow.time(&application.name, build)
-            },
+            move |application| worker.build(&own, application),
             Progress {
                 announce: &mut |partial| self.announce(partial),
                 is_outdated: &|| {
@@ -190,6 +193,16 @@ impl Worker {
         }
         *self.previous.lock().unwrap_or_else(PoisonError::into_inner) = Some(previous);
         Ok(snapshot)
+    }
+
+    fn build(&self, revision: &Revision, application: &Application) -> Option<Build> {
+        let input = self.input(revision, Part::Application(application.name.clone()));
+        if self.set_aside.refusal(&input, clock::now()).is_some() {
+            return Some(Build::failed(revision));
+        }
+        let _reading = self.set_aside.begin(input);
+        let build = || inputs(&self.reader(), revision, application);
+        self.slow.time(&application.name, build)
     }
 
     /// The revision of the newest request for a load.

@@ -34,7 +34,12 @@ impl MemberFaults {
                 .to_owned(),
             ..Words::default()
         };
-        self.keep(MemberFault::new(subject, &words, clock::now()));
+        self.report_in(subject, &words);
+    }
+
+    /// Takes a fault that brings its own words. It never waits.
+    pub(in crate::serve) fn report_in(&self, subject: &str, words: &Words) {
+        self.keep(MemberFault::new(subject, words, clock::now()));
     }
 
     fn keep(&self, fault: MemberFault) {

@@ -17,6 +17,7 @@ mod versions;
 use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git;
 use crate::serve::live::Follower;
+use crate::serve::set_aside::{self, GitInput, Part, Reading};
 use regraft_forge::Pull;
 use regraft_forge::status::{Budget, State};
 use regraft_model::source::Revision;
@@ -200,7 +201,10 @@ async fn examine(
         });
     }
     let (tracked, clone) = (link.git.clone(), Arc::clone(&link.review_clone));
+    let reading = begin_reading(link, pull).await?;
     let examined = link.on_thread(move || {
+        // The thread goes on if this member loses the lead.
+        let _reading = reading;
         let _alone = locked(&clone);
         let mut repository = git::open(&config, &folder)?;
         repository.replace_credentials(regraft_repo::Credentials::load(&config.credentials)?)?;
@@ -225,6 +229,27 @@ async fn examine(
         next: error.next_action(),
         is_objection: false,
     })
+}
+
+/// Tells the other members before the review begins: if it kills this one, the next leader takes over within seconds.
+async fn begin_reading(link: &Link, pull: &Pull) -> Result<Reading, ForgeFailure> {
+    let input = GitInput {
+        repository: link.repository.name.clone(),
+        revision: pull.head.clone(),
+        part: Part::PullRequest(pull.number),
+    };
+    set_aside::exchange(&link.member).await;
+    let inputs = link.member.set_aside.clone();
+    if let Some(error) = inputs.refusal(&input, clock::now()) {
+        return Err(ForgeFailure {
+            error,
+            next: set_aside::NEXT,
+            is_objection: false,
+        });
+    }
+    let reading = link.on_thread(move || inputs.begin(input)).await?;
+    set_aside::exchange(&link.member).await;
+    Ok(reading)
 }
 
 async fn comment(
