@@ -19,6 +19,7 @@
 mod certificates;
 mod commands;
 pub mod input;
+pub mod manifests;
 mod model;
 pub mod received;
 mod requests;
@@ -29,6 +30,7 @@ mod wire;
 
 pub use certificates::certificates;
 pub use commands::commands;
+pub use manifests::manifests;
 pub use received::received;
 pub use requests::requests;
 pub use snapshots::snapshots;
@@ -40,9 +42,10 @@ pub use wire::wire;
 pub type Check = fn(&[u8]);
 
 /// Every target by its name, which is that of its folder in `fuzz/corpus` and of its program in `fuzz/fuzz_targets`.
-pub const TARGETS: [(&str, Check); 8] = [
+pub const TARGETS: [(&str, Check); 9] = [
     ("certificates", certificates),
     ("commands", commands),
+    ("manifests", manifests),
     ("received", received),
     ("requests", requests),
     ("snapshots", snapshots),

@@ -107,6 +107,11 @@ fn an_entry_of_the_log_is_applied_alike_or_halts_as_documented() {
 }
 
 #[test]
+fn files_in_git_expand_within_a_bound_or_are_named() {
+    check("manifests");
+}
+
+#[test]
 fn metrics_that_are_sent_are_finite_or_refused() {
     check("received");
 }
