@@ -16,6 +16,7 @@ mod clusters;
 mod config_folder;
 mod dashboard;
 mod decryption;
+mod empty_lists;
 mod files;
 mod forge;
 mod github_app;
@@ -41,6 +42,7 @@ use regraft_model::id::{BranchName, MemberId, RepositoryName};
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::time::Seconds;
 use regraft_repo::CredentialsSource;
+use std::io::Read as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -50,6 +52,7 @@ pub use certificates::Certificates;
 pub use clusters::{ClusterAccess, Way};
 pub use config_folder::ConfigFolder;
 pub use dashboard::{Dashboard, Oidc, Token};
+pub use empty_lists::empty_lists;
 pub use forge::Forge;
 pub use keys::{SigningKey, TrustedKeys};
 pub use log_stores::LogStoreAccess;
@@ -218,10 +221,7 @@ const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The data folder that a file names, if it can be read; nothing is checked.
 pub fn data_dir(path: &Path) -> Option<PathBuf> {
-    let size = std::fs::metadata(path).ok()?.len();
-    let bytes = (size <= CONFIG_BYTES_MAX).then(|| std::fs::read(path).ok())??;
-    let text = regraft_render::text_of(&bytes).ok()?;
-    let schema = parse::parse("", &text).ok()?;
+    let schema = parse::parse("", &text(path).ok()?).ok()?;
     Some(path.parent()?.join(schema.data_dir.value))
 }
 
@@ -264,12 +264,24 @@ fn text(path: &Path) -> Result<String, Vec<Problem>> {
             "pass the right file with --config",
         ));
     }
-    let bytes = std::fs::read(path).map_err(|error| {
+    // A device or a pipe has no size, and may never end.
+    let mut bytes = Vec::new();
+    let opened = std::fs::File::open(path);
+    let read = opened.and_then(|file| file.take(CONFIG_BYTES_MAX + 1).read_to_end(&mut bytes));
+    let size = read.map_err(|error| {
         unreadable(
             format!("the member's configuration cannot be read: {error}"),
             "it must be a text file that this user may read",
         )
     })?;
+    if size as u64 > CONFIG_BYTES_MAX {
+        return Err(unreadable(
+            format!(
+                "the file has more than the {CONFIG_BYTES_MAX} bytes that a configuration can have"
+            ),
+            "pass the right file with --config",
+        ));
+    }
     let text = regraft_render::text_of(&bytes).map_err(|why| {
         unreadable(
             format!("the member's configuration {why}"),
@@ -300,7 +312,11 @@ pub fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Problem>>
         false => purpose,
     };
     match check::check(&file, &folder, schema, purpose) {
-        Ok(config) if problems.is_empty() => Ok(config),
+        Ok(mut config) if problems.is_empty() => {
+            let warnings = empty_lists::warnings(&file, &text, &config);
+            config.warnings.extend(warnings);
+            Ok(config)
+        }
         Ok(_) => Err(problems),
         Err(more) => {
             let is_new = |it: &Problem| !mend::may_follow(&read.problems, it);

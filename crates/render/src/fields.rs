@@ -2,13 +2,15 @@
 
 use crate::closest::did_you_mean;
 use crate::spec::Word;
-use crate::yaml::{Content, Key, Node, Position, problem};
+use crate::yaml::{Content, Key, MAX_ERRORS, Node, Position, problem};
 use regraft_model::{Problem, Seconds};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// Longest excerpt of a person's value in a message, in characters.
 const MAX_EXCERPT_CHARS: usize = 60;
+/// Most problems of one object. A problem takes far more memory than the field that causes it.
+const MAX_PROBLEMS: usize = 1_000;
 
 /// Reads one file's objects.
 pub(crate) struct Reader<'a> {
@@ -40,8 +42,17 @@ impl<'a> Reader<'a> {
         message: impl Into<String>,
         action: impl Into<String>,
     ) {
-        self.problems
-            .push(problem(at.of(self.file), reason, message, action));
+        if self.problems.len() < MAX_PROBLEMS {
+            self.problems
+                .push(problem(at.of(self.file), reason, message, action));
+        }
+    }
+
+    /// Adds its problems to those of the other objects. Beyond [`MAX_ERRORS`], one for each object has to do.
+    pub(crate) fn report_to(mut self, problems: &mut Vec<Problem>) {
+        let room = MAX_ERRORS.saturating_sub(problems.len());
+        self.problems.truncate(room.max(1));
+        problems.append(&mut self.problems);
     }
 
     /// The fields of a map. Unknown ones are problems at once.
@@ -58,6 +69,7 @@ impl<'a> Reader<'a> {
         for (key, _) in entries
             .iter()
             .filter(|(key, _)| !known.contains(&key.text.as_str()))
+            .take(MAX_PROBLEMS)
         {
             let full = join(path, &key.text);
             self.fail(
@@ -266,13 +278,15 @@ impl<'a> Reader<'a> {
         &[]
     }
 
-    /// A list of texts.
+    /// A list of texts. A key without a value is an empty list, not an absent one: absent may mean "allow everything".
     pub(crate) fn texts<'n>(
         &mut self,
         fields: Fields<'n>,
         name: &str,
     ) -> Option<Vec<(&'n str, Position)>> {
-        let node = fields.get(name)?;
+        let Some(node) = fields.get(name) else {
+            return fields.has_key(name).then(Vec::new);
+        };
         let full = join(fields.path, name);
         if let Some(one) = node.text() {
             let message = format!("`{full}` must be a list of names, but is text");
@@ -331,6 +345,11 @@ impl<'a> Fields<'a> {
             .find(|(key, _)| key.text == name)
             .map(|(_, node)| node)
             .filter(|node| node.content != Content::Null)
+    }
+
+    /// Whether the key is written, with a value or without.
+    fn has_key(&self, name: &str) -> bool {
+        self.entries.iter().any(|(key, _)| key.text == name)
     }
 
     pub(crate) fn at(&self) -> Position {
