@@ -5,7 +5,7 @@ use super::schema;
 use crate::spanned::Spanned;
 use regraft_model::sources::has_secret;
 use regraft_repo::CredentialsSource;
-use regraft_source::{Access, Registry};
+use regraft_source::{Access, Redirects, Registry};
 use std::collections::BTreeMap;
 
 const SCHEMES: [&str; 5] = ["oci", "https", "http", "ssh", "file"];
@@ -38,6 +38,10 @@ impl Check<'_> {
                 registry: match source.plain_http {
                     true => Registry::PlainHttp,
                     false => Registry::Usual,
+                },
+                redirects: match source.redirects {
+                    schema::Redirects::Any => Redirects::Any,
+                    schema::Redirects::Listed => Redirects::Listed,
                 },
                 verifier: source.verify.as_ref().map(|it| self.verify(url, it) as _),
                 token_service: source.token_service.as_ref().map(|it| it.value.clone()),

@@ -268,11 +268,26 @@ pub(super) struct Source {
     pub(super) plain_http: bool,
     /// The URL that may exchange the password for a token. Default: `the registry`. Example: `https://auth.example.com`.
     pub(super) token_service: Option<Spanned<String>>,
+    /// Where this server may [redirect downloads](../reference/deploying.md#redirects): to `any` server, or only to itself and
+    /// to URLs that are `listed` under `sources`. Default: `any`. Example: `listed`.
+    #[serde(default)]
+    pub(super) redirects: Redirects,
     /// One of these keys must have [signed](../run/security.md#verify-sources) a pinned commit or its tag.
     /// Example: `{keyFiles: [vendor.asc]}`.
     #[serde(default, deserialize_with = "not_null")]
     #[schemars(with = "Verify")]
     pub(super) verify: Option<Verify>,
+}
+
+/// Where a server may redirect downloads.
+#[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Redirects {
+    /// To any server.
+    #[default]
+    Any,
+    /// To itself, and to the URLs under `sources`.
+    Listed,
 }
 
 /// The author of commits.

@@ -39,6 +39,8 @@ pub struct Config {
     pub proxy: Proxy,
     /// PEM file of the authorities (with intermediates) that alone may sign the server's certificate.
     pub certificate_authority: Option<PathBuf>,
+    /// Whether a [`crate::Remote`] refuses a redirect to another host even without credentials.
+    pub stays_on_host: bool,
     /// How long the remote may be silent.
     pub patience: Duration,
     /// Checks signatures. Without it, every commit counts.
@@ -107,6 +109,7 @@ impl Config {
             branch_template: BranchTemplate::default(),
             proxy: Proxy::Environment,
             certificate_authority: None,
+            stays_on_host: false,
             patience: DEFAULT_PATIENCE,
             verifier: None,
             signer: None,

@@ -157,7 +157,9 @@ fn fetch(
         beat.mark() == Wanted::Yes && !is_too_large.get()
     });
     let mut options = connection.fetch_options(callbacks);
-    if !matches!(connection.config.credentials, Credentials::None) {
+    if connection.config.stays_on_host
+        || !matches!(connection.config.credentials, Credentials::None)
+    {
         options.follow_redirects(RemoteRedirect::None);
     }
     // libgit2 makes no shallow copy of a folder.

@@ -17,8 +17,20 @@ pub struct Access {
     pub registry: Registry,
     /// For `oci://`: a URL on another host that may exchange the password for a token.
     pub token_service: Option<String>,
+    /// Where its server may lead a download.
+    pub redirects: Redirects,
     /// For Git: has to accept each pinned commit, or a tag of it.
     pub verifier: Option<Arc<dyn Verifier>>,
+}
+
+/// Where a server may lead a download.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Redirects {
+    /// To any server.
+    #[default]
+    Any,
+    /// To itself, and to the URLs of entries. A Git server may lead only to its own host.
+    Listed,
 }
 
 /// The protocol of a registry.
@@ -64,7 +76,7 @@ pub(crate) fn covers(prefix: &str, url: &str) -> bool {
 }
 
 /// Without a last slash, and for HTTP without capitals in the host or a default port.
-fn normal(url: &str) -> String {
+pub(crate) fn normal(url: &str) -> String {
     let parsed = url::Url::parse(url).ok();
     let http = parsed.filter(|it| it.scheme().starts_with("http"));
     let url = http.as_ref().map_or(url, url::Url::as_str);

@@ -3,6 +3,7 @@
 use crate::access::{Access, access_to, verifying};
 use crate::error::Error;
 use crate::range::{best, none_fits};
+use crate::redirects::Destinations;
 use regraft_model::sources::GitRef;
 use regraft_repo::{Config, Credentials, Hanging, Refs, Remote};
 use std::path::Path;
@@ -16,6 +17,10 @@ pub(crate) fn remote(
 ) -> Result<Remote, Error> {
     let mut config = Config::new("source", url, "main", folder);
     config.verifier = verifying(access, url).and_then(|it| it.verifier.clone());
+    config.stays_on_host = matches!(
+        Destinations::for_source(access, url),
+        Destinations::Listed(_)
+    );
     match access_to(access, url) {
         Some(access) => {
             config.credentials = Credentials::load(&access.credentials)?;

@@ -2,6 +2,7 @@
 
 use crate::access::{Access, access_to, covers};
 use crate::error::Error;
+use crate::redirects::Destinations;
 use data_encoding::BASE64;
 use regraft_outbound::{Patience, agent};
 use regraft_repo::Credentials;
@@ -45,6 +46,15 @@ pub(crate) struct Answer {
 
 impl Get<'_> {
     pub(crate) fn send(&self, first: &Url) -> Result<Answer, Error> {
+        self.send_within(first, Destinations::for_source(self.access, first.as_str()))
+    }
+
+    /// The same for a registry, whose requests go to other URLs than that of its entry.
+    pub(crate) fn send_within(
+        &self,
+        first: &Url,
+        destinations: Destinations<'_>,
+    ) -> Result<Answer, Error> {
         let mut url = first.clone();
         for _ in 0..=MAX_REDIRECTS {
             let (head, body) = self.once(&url, first)?.into_parts();
@@ -61,6 +71,7 @@ impl Get<'_> {
                 return Ok(answer);
             }
             url = joined(&answer.url, answer.header("location"))?;
+            destinations.check(first, &url)?;
         }
         let message = format!("{} redirects more than {MAX_REDIRECTS} times", shown(first));
         Err(Error::Unreachable(message))

@@ -23,6 +23,7 @@ mod lock;
 mod mount;
 mod range;
 mod reach;
+mod redirects;
 mod remote;
 mod resolver;
 mod revision;
@@ -32,7 +33,7 @@ mod unlocked;
 mod upstream;
 mod wanted;
 
-pub use access::{Access, Registry};
+pub use access::{Access, Redirects, Registry};
 pub use fetcher::{Config, Fetcher, Waiting};
 pub use mount::Mounted;
 pub use resolver::{Locked, Pins, Resolver};

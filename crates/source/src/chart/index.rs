@@ -5,6 +5,7 @@ use crate::access::Access;
 use crate::error::Error;
 use crate::http::{Get, joined, parsed, shown};
 use crate::range::{best, none_fits};
+use crate::redirects::Destinations;
 use regraft_render::did_you_mean;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -90,14 +91,17 @@ impl Index {
             version: version.to_owned(),
             why: error.to_string(),
         };
+        let destinations = Destinations::for_source(access, self.url.as_str());
         // Some repositories have moved their charts into a registry.
         if url.starts_with(oci::SCHEME) {
             let tagged = url.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
             let (url, tag) = tagged.unwrap_or((url, version));
             let mut repository = oci::Repository::new(access, url).map_err(unusable)?;
+            destinations.check(&self.url, repository.base())?;
             return repository.release(tag);
         }
         let url = joined(&self.url, url).map_err(unusable)?;
+        destinations.check(&self.url, &url)?;
         Ok(Release {
             version: version.to_owned(),
             url: shown(&url),

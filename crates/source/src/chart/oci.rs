@@ -5,6 +5,7 @@ use crate::access::{Access, Registry, access_to, covers};
 use crate::error::Error;
 use crate::http::{Answer, Get, Session, authorization, joined, parsed, shown};
 use crate::range::{Range, best, is_exact, none_fits};
+use crate::redirects::Destinations;
 use regraft_model::sources::is_plain_name;
 use regraft_outbound::is_loopback;
 use regraft_repo::CredentialsSource;
@@ -70,6 +71,11 @@ impl<'a> Repository<'a> {
             base,
             session,
         })
+    }
+
+    /// The URL below which the registry answers for this chart.
+    pub(crate) fn base(&self) -> &Url {
+        &self.base
     }
 
     /// The chart at a version, a range, a tag, or the digest of a manifest.
@@ -150,6 +156,8 @@ impl<'a> Repository<'a> {
     /// Logs in when the registry asks for it.
     fn get(&mut self, path: &str, accept: &str, limit_bytes: u64) -> Result<Answer, Error> {
         let (url, access) = (joined(&self.base, path)?, self.access);
+        let destinations = Destinations::for_source(access, self.url);
+        destinations.check(&self.base, &url)?;
         let send = |session: &Session<'_>| {
             let session = Some(session);
             Get {
@@ -158,7 +166,7 @@ impl<'a> Repository<'a> {
                 limit_bytes,
                 session,
             }
-            .send(&url)
+            .send_within(&url, destinations)
         };
         let answer = send(&self.session)?;
         if answer.status != 401 {
@@ -210,6 +218,8 @@ impl<'a> Repository<'a> {
             return Ok(None);
         };
         let mut url = joined(&self.base, realm)?;
+        let destinations = Destinations::for_source(self.access, self.url);
+        destinations.check(&self.base, &url)?;
         let pull = format!("repository:{}:pull", self.path);
         url.query_pairs_mut()
             .extend_pairs(parameter(challenge, "service").map(|it| ("service", it)))
@@ -220,7 +230,7 @@ impl<'a> Repository<'a> {
             limit_bytes: MAX_JSON_BYTES,
             session,
         };
-        let answer = json(&get.send(&url)?.body()?)?;
+        let answer = json(&get.send_within(&url, destinations)?.body()?)?;
         let token = answer["token"].as_str().or(answer["access_token"].as_str());
         Ok(token.map(|it| format!("Bearer {it}").into()))
     }

@@ -5,5 +5,6 @@ mod charts;
 mod credentials;
 mod git;
 mod kustomize;
+mod redirects;
 mod signed;
 mod world;
