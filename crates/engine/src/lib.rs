@@ -42,6 +42,7 @@ mod query;
 mod queue;
 mod reconcile;
 mod route;
+mod secrets;
 pub mod security;
 mod small_map;
 mod sync;

@@ -15,6 +15,7 @@ use regraft_detect::WorkloadView;
 use regraft_detect::logs::{Comparison, Logs, MAX_PAUSE, Sample};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::impact::{ImpactKind, ImpactStage, ServiceStatus};
+use regraft_model::text::SecretValues;
 use regraft_model::{Incident, ObjectKey, Seconds, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -423,7 +424,20 @@ pub(crate) fn show_templates(facts: Facts<'_>, incident: &Incident, out: &mut Ou
             let view = observed.view_of(observed.live.get(key)?);
             Some(observed.census.logs.templates(&view))
         });
+        // The origin of an outage may belong to another application.
+        let owners = facts
+            .sources
+            .rendered
+            .declaring(key)
+            .chain([&incident.application]);
+        let sets: Vec<SecretValues> = owners
+            .flat_map(|name| {
+                crate::secrets::rendered_for(facts.sources, &TargetKey::new(name, cluster))
+            })
+            .collect();
+        let secrets = SecretValues::union(&sets);
         for template in templates.into_iter().flatten() {
+            let template = secrets.redact(&template);
             let message = format!("{} in {cluster} logs: {template}", key.qualified_name());
             out.log(Level::Warning, incident.id.as_str(), message);
         }

@@ -8,6 +8,7 @@ use crate::metrics::{Scope, ServiceMetrics, services};
 use crate::sync::{SyncPreview, preview};
 use regraft_model::drill::DrillGround;
 use regraft_model::report::Report;
+use regraft_model::text::SecretValues;
 use regraft_model::{Application, ClusterName, Object, TargetKey, Timestamp};
 use regraft_state::view::View;
 
@@ -22,7 +23,19 @@ impl Engine {
     /// # Errors
     /// A message that says why this member does not know it.
     pub fn objects(&self, now: Timestamp, target: &TargetKey) -> Result<Vec<ObjectHealth>, String> {
-        objects(self.facts(now).target(target))
+        let mut objects = objects(self.facts(now).target(target))?;
+        let secrets = self.secret_values(target);
+        for object in &mut objects {
+            object.message = secrets.redact(&object.message);
+        }
+        Ok(objects)
+    }
+
+    /// The secrets that the programs of a target may print. Views redact them from its logs, events and messages.
+    pub fn secret_values(&self, target: &TargetKey) -> SecretValues {
+        let current = crate::secrets::rendered_for(&self.sources, target);
+        let remembered = self.targets.get(target).map(|parts| parts.secrets.values());
+        SecretValues::union(current.iter().chain(remembered))
     }
 
     /// The same objects, each followed by those that it owns, down to the pods.

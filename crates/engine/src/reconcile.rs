@@ -5,6 +5,7 @@ use crate::assess::Assessor;
 use crate::deployed::SyncResult;
 use crate::logs::LogReader;
 use crate::operate::OperationRunner;
+use crate::secrets::TargetSecrets;
 use crate::sync::Syncer;
 use crate::{Effect, Engine, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
@@ -19,6 +20,7 @@ pub(crate) struct TargetParts {
     pub(crate) assess: Assessor,
     pub(crate) logs: LogReader,
     pub(crate) operate: OperationRunner,
+    pub(crate) secrets: TargetSecrets,
     /// It was in sync at the last reconcile, and waited for nothing: commits to other applications do not affect it.
     pub(crate) is_at_rest: bool,
 }
@@ -47,6 +49,7 @@ impl TargetParts {
         result: SyncResult,
         out: &mut Outbox,
     ) -> Option<TargetStatus> {
+        self.secrets.update(target);
         let before = target.reported().cloned().unwrap_or_default();
         let rollout = match &self.follower {
             Some(follower) => follower.rollout(self.sync.rollout()),
@@ -70,6 +73,7 @@ impl TargetParts {
             }
         }
         self.operate.operate(target, &before, &mut status, out);
+        self.secrets.redact(&mut status);
         self.assess.update_status(target, &before, &mut status, out);
         Some(status)
     }

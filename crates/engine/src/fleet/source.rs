@@ -10,6 +10,8 @@ use regraft_model::git::Snapshot;
 use regraft_model::inventory::Doubt;
 use regraft_model::operation::Operation;
 use regraft_model::packed::Packed;
+use regraft_model::references::references;
+use regraft_model::text::SecretValues;
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fleet, Location, Object, ObjectKey, Problem,
     RepositoryName, Revision, Severity, SourceTree, Timestamp, TreeId,
@@ -258,6 +260,22 @@ pub(crate) struct Rendered {
     pub(crate) unclear: BTreeSet<String>,
     /// If another tool deploys them: the sorted keys of those that regraft watches.
     pub(crate) watched: Option<Vec<ObjectKey>>,
+    /// The values of its Secrets, and those that it decrypts.
+    pub(crate) secrets: SecretValues,
+    /// The Secrets that its pods read. Another application may render them.
+    pub(crate) reads_secrets: BTreeSet<ObjectKey>,
+}
+
+fn secrets_read_by(workload: &Object) -> Vec<ObjectKey> {
+    let all = references(workload).into_iter();
+    all.filter(|reference| reference.kind == "Secret")
+        .map(|secret| ObjectKey {
+            group: String::new(),
+            kind: secret.kind.to_owned(),
+            namespace: workload.namespace().to_owned(),
+            name: secret.name.to_owned(),
+        })
+        .collect()
 }
 
 impl Rendered {
@@ -289,6 +307,14 @@ impl Rendered {
             .filter(|_| is_own)
             .map(KindVersion::of)
             .collect();
+        let secrets = SecretValues::from_objects(&bare, |text| {
+            let mut contents = files
+                .files
+                .values()
+                .map(|file| std::str::from_utf8(&file.bytes));
+            contents.any(|content| content.is_ok_and(|content| content.contains(text)))
+        });
+        let reads_secrets = bare.iter().flat_map(secrets_read_by).collect();
         // The bytes are rendered; only the blob ids are needed from now on.
         let all = files
             .files
@@ -327,6 +353,8 @@ impl Rendered {
             doubts: rendered.doubts,
             unclear: rendered.unclear,
             watched: None,
+            secrets,
+            reads_secrets,
         }
     }
 

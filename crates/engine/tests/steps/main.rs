@@ -38,6 +38,7 @@ mod order;
 mod outages;
 mod proposals;
 mod reads;
+mod redaction;
 mod releases;
 mod repairs;
 mod replacing;

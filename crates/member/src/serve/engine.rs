@@ -126,6 +126,14 @@ impl Engine {
             .await?
     }
 
+    /// The secrets that the programs of a target may print.
+    pub(super) async fn secret_values(
+        &self,
+        target: TargetKey,
+    ) -> Result<regraft_model::text::SecretValues, String> {
+        self.ask(move |engine| engine.secret_values(&target)).await
+    }
+
     /// The request for a rollback, and the case that previews it.
     pub(super) async fn rollback(
         &self,

@@ -1,18 +1,30 @@
 //! Sanitises untrusted text before it is replicated, logged or committed: no secrets, one line, bounded length.
 //!
+//! This is the only redaction of the program. [`redact`] knows patterns, [`SecretValues`] knows values, and [`redact_fields`]
+//! applies both to an object.
+//!
 //! Redaction errs on the side of taking out too much, except where kubelet's messages *name* secrets
 //! (`secret "db-credentials" not found`, `key 'DB_PASSWORD'`): those names are the evidence.
 
+mod fields;
+mod images;
 mod printable;
 mod repeats;
+mod secret_values;
 #[cfg(test)]
 mod tests;
 
+pub use fields::redact_fields;
 pub use printable::{is_unprintable, printable, printable_line, quoted};
 pub use repeats::{SubjectError, without_repeats};
+pub use secret_values::SecretValues;
 
 /// The replacement for a secret.
-const REDACTED: &str = "[redacted]";
+pub const REDACTED: &str = "[redacted]";
+/// Marks where a text was cut.
+const ELLIPSIS: &str = "…";
+/// Digits of a commit id that stay in prose: enough to find the commit, too few to use a token of the same shape.
+const SHORT_ID_CHARS: usize = 12;
 /// Parts of a key that make its value a secret, in lower case without `-` and `_`.
 const SENSITIVE: [&str; 13] = [
     "password",
@@ -70,11 +82,32 @@ pub fn redact(text: &str) -> String {
     redactor.out
 }
 
+/// The same for sentences of people. A whole commit id looks like a token, so it is shortened instead of hidden.
+#[must_use]
+pub fn redact_prose(text: &str) -> String {
+    let mut shortened = String::with_capacity(text.len());
+    for word in text.split_inclusive(char::is_whitespace) {
+        let stays = redact(word) == word;
+        for run in word.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
+            let rest = run.trim_start_matches(|c: char| c.is_ascii_hexdigit());
+            let is_id = matches!(run.len() - rest.len(), 40 | 64) && rest.len() <= 1;
+            if is_id && !stays {
+                shortened.extend([&run[..SHORT_ID_CHARS], rest]);
+            } else {
+                shortened.push_str(run);
+            }
+        }
+    }
+    redact(&shortened)
+}
+
 /// The same for the whole value of a field. A name such as `password` hides all its words and lines.
 #[must_use]
 pub fn redact_value(name: &str, value: &str) -> String {
     if is_sensitive(name) && !value.is_empty() {
         REDACTED.to_owned()
+    } else if images::is_version_field(name, value) {
+        value.to_owned()
     } else if value.contains('\n') {
         redact(&redact_settings(value))
     } else {
@@ -125,7 +158,6 @@ pub fn counted(number: usize, thing: &str) -> String {
 
 /// The text cut to `max_bytes` at a character, with `…` where it was cut.
 pub fn truncate(text: &str, max_bytes: usize) -> String {
-    const ELLIPSIS: &str = "…";
     if text.len() <= max_bytes {
         return text.to_owned();
     }
@@ -193,7 +225,31 @@ impl<'t> Redactor<'t> {
         } else {
             let word = self.take_word();
             self.expects = self.word(word);
+            if self.expects == Expects::Secret && is_flag(word) {
+                self.take_argument_separator();
+            }
         }
+    }
+
+    /// Copies what parts a flag from the next argument: in a list of JSON or YAML, or in a quoted or continued command line.
+    fn take_argument_separator(&mut self) {
+        const QUOTES: [char; 2] = ['"', '\''];
+        let closed = self.rest.strip_prefix(QUOTES);
+        let closed = closed.filter(|rest| rest.starts_with([',', ' ', '\n']));
+        let mut rest = closed.unwrap_or(self.rest);
+        let next = rest.trim_start();
+        let marks = [",", "- ", "\\ ", "\\\n"];
+        if let Some(after) = marks.iter().find_map(|mark| next.strip_prefix(*mark)) {
+            rest = after.trim_start();
+        }
+        // A list inside a JSON string has escaped quotes.
+        let escaped = rest.trim_start_matches(' ').strip_prefix('\\');
+        let rest = escaped
+            .filter(|rest| rest.starts_with(QUOTES))
+            .unwrap_or(rest);
+        self.out
+            .push_str(&self.rest[..self.rest.len() - rest.len()]);
+        self.rest = rest;
     }
 
     /// Redacts a PEM private key, whole or truncated. Certificates are not secret.
@@ -278,7 +334,11 @@ impl<'t> Redactor<'t> {
     fn plain(&mut self, word: &str) -> Expects {
         let mut start = 0;
         for (at, separator) in word.match_indices(['=', ':', '&', '?']) {
-            if matches!(separator, "=" | ":") && is_sensitive(&word[start..at]) {
+            // An image may be called `shop/token-service`.
+            if matches!(separator, "=" | ":")
+                && is_sensitive(&word[start..at])
+                && !images::is_pinned(word)
+            {
                 self.redact_keys(&word[..start]);
                 self.out.push_str(&word[start..=at]);
                 if at + 1 == word.len() {
@@ -291,7 +351,7 @@ impl<'t> Redactor<'t> {
         }
         self.redact_keys(word);
         if is_sensitive(word) {
-            return if word.starts_with("--") {
+            return if word.starts_with('-') {
                 Expects::Secret
             } else {
                 Expects::Separator
@@ -356,7 +416,7 @@ impl<'t> Redactor<'t> {
                 .find(|c: char| !is_key_char(c))
                 .map_or(piece.len(), |at| start + at);
             let run = &piece[start..run_end];
-            if looks_like_key(run, &piece[..start]) {
+            if looks_like_key(run) && !images::is_tag_or_digest(&self.out, run, &piece[run_end..]) {
                 self.out.push_str(REDACTED);
             } else {
                 self.out.push_str(run);
@@ -376,6 +436,11 @@ fn is_delimiter(c: char) -> bool {
             c,
             '"' | '\'' | '`' | ',' | ';' | '(' | ')' | '[' | ']' | '{' | '}' | '<' | '>'
         )
+}
+
+/// Whether a word is an option whose value may be the next argument.
+fn is_flag(word: &str) -> bool {
+    word.starts_with('-') && !word.contains(['=', ':', ' '])
 }
 
 fn is_scheme(word: &str) -> bool {
@@ -399,18 +464,16 @@ fn is_key_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '_' | '=' | '-' | '.')
 }
 
-/// Whether a run looks like a key. Image digests and the names Kubernetes makes do not.
-fn looks_like_key(run: &str, before: &str) -> bool {
+/// Whether a run looks like a key. The names that Kubernetes makes do not.
+fn looks_like_key(run: &str) -> bool {
     if run.len() >= MIN_PREFIXED_CHARS
         && TOKEN_PREFIXES.iter().any(|prefix| run.starts_with(prefix))
     {
         return true;
     }
-    run.split(['/', '-', '.', '_']).any(|part| {
-        let hex = part.len() >= MIN_HEX_CHARS && part.bytes().all(|b| b.is_ascii_hexdigit());
-        let is_digest = before.ends_with("sha256:") && part.len() == run.len();
-        hex && !is_digest
-    }) || run.split('/').any(is_mixed)
+    run.split(['/', '-', '.', '_'])
+        .any(|part| part.len() >= MIN_HEX_CHARS && part.bytes().all(|b| b.is_ascii_hexdigit()))
+        || run.split('/').any(is_mixed)
 }
 
 /// Whether it has the mix of characters of base64.

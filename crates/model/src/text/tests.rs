@@ -1,4 +1,4 @@
-use super::{one_line, redact, redact_value, truncate};
+use super::{one_line, redact, redact_prose, redact_value, truncate};
 use proptest::prelude::*;
 
 #[track_caller]
@@ -167,4 +167,53 @@ fn a_secret_in_a_file_of_settings_is_hidden_whole() {
             "{shown}"
         );
     }
+}
+
+#[test]
+fn the_argument_after_a_secret_flag_is_redacted_in_lists_and_command_lines() {
+    for text in [
+        "run --password VALUE --port 80",
+        "run -password VALUE",
+        "run '--password' 'VALUE' next",
+        "run --password \\\n  VALUE",
+        r#"args: ["--password", "VALUE", "--port"]"#,
+        "args: [--password, VALUE]",
+        "args:\n  - --password\n  - VALUE\n",
+        "args: - --password - VALUE",
+    ] {
+        let expected = text.replace("VALUE", "[redacted]");
+        check(&text.replace("VALUE", "hunter2"), &expected);
+        check(&expected, &expected);
+    }
+    let escaped = redact(r#"{"args":"[\"--password\",\"hunter2\"]"}"#);
+    assert!(!escaped.contains("hunter2"), "{escaped}");
+}
+
+#[test]
+fn an_image_keeps_its_commit_id_and_its_digest() {
+    let id = "0123456789abcdef0123456789abcdef01234567";
+    let digest = "0123456789abcdef".repeat(4);
+    for text in [
+        format!("image web:{id} → web:main-{id}."),
+        format!("main=r.example.com:5000/shop/web:{id}@sha256:{digest}"),
+        format!("pull \"shop/token-service:{id}\""),
+        format!("token-service=shop/secrets@sha256:{digest}"),
+        format!("the digest is sha256:{digest}."),
+    ] {
+        check(&text, &text);
+        assert_eq!(redact_prose(&text), text);
+    }
+    for text in [
+        "token:ID",
+        "key:ID",
+        "curl -u bot:ID",
+        "bot:ID@host",
+        "got ID",
+    ] {
+        assert!(!redact(&text.replace("ID", id)).contains(id), "{text}");
+    }
+    assert_eq!(
+        redact_prose(&format!("{id} is fine, try --password {id}")),
+        "0123456789ab is fine, try --password [redacted]"
+    );
 }

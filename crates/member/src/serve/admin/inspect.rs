@@ -164,7 +164,7 @@ pub(super) async fn answer(
             )
         }),
     };
-    Ok(match request.inspection() {
+    let mut document = match request.inspection() {
         Inspection::Tree => named.map(|_| json!(tree))?,
         Inspection::Events => json!(events(member, key, &tree, named?).await?),
         Inspection::Logs => {
@@ -179,7 +179,12 @@ pub(super) async fn answer(
             }
         }
         Inspection::Manifest => json!(manifest(member, &tree, named?).await?),
-    })
+    };
+    let secrets = member.engine.secret_values(key.clone()).await;
+    secrets
+        .map_err(|why| unseen(key, &why))?
+        .redact_quotes(&mut document);
+    Ok(document)
 }
 
 async fn tree(member: &Member, key: &TargetKey) -> Result<TreeDocument, Refusal> {
