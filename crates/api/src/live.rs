@@ -5,7 +5,7 @@
 use crate::object::ObjectDocument;
 use regraft_model::confidential::hidden;
 use regraft_model::id::{ApplicationName, ClusterName};
-use regraft_model::text::{one_line, redact, redact_value, truncate};
+use regraft_model::text::{SecretValues, one_line, redact, redact_fields, truncate};
 use regraft_model::{Health, Object, ObjectKey, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -435,7 +435,7 @@ pub fn shown_object(mut object: Object, root: &Object) -> Value {
     if hides_all {
         return hidden(&object.0, None);
     }
-    redact_values("", &mut object.0);
+    redact_fields(&mut object.0, &SecretValues::default());
     object.0
 }
 
@@ -455,35 +455,6 @@ pub fn hide_settings(value: &mut Value) {
         fields.values_mut().for_each(hide_settings);
     } else if let Value::Array(items) = value {
         items.iter_mut().for_each(hide_settings);
-    }
-}
-
-/// Redacts each text as the value of its field. A variable has its name beside it, and a flag's value follows the flag.
-fn redact_values(name: &str, value: &mut Value) {
-    match value {
-        Value::String(text) => *text = redact_value(name, text),
-        Value::Array(items) => {
-            let mut flag = String::new();
-            for item in items {
-                let next = item
-                    .as_str()
-                    .filter(|text| text.starts_with('-') && !text.contains('='))
-                    .map(str::to_owned);
-                redact_values(if next.is_some() { "" } else { &flag }, item);
-                flag = next.unwrap_or_default();
-            }
-        }
-        Value::Object(fields) => {
-            let variable = fields
-                .get("name")
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-                .to_owned();
-            for (field, value) in fields {
-                redact_values(if field == "value" { &variable } else { field }, value);
-            }
-        }
-        _ => {}
     }
 }
 

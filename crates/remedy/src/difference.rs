@@ -8,7 +8,7 @@ use crate::hooks::without_hooks;
 use crate::message::cut;
 use crate::revert::touched_objects;
 use regraft_model::field::Step;
-use regraft_model::text::{counted, one_line, redact};
+use regraft_model::text::{REDACTED, SecretValues, counted, one_line, redact_fields};
 use regraft_model::{Application, ApplicationName, FieldPath, Object, Plan};
 use regraft_render::{Rendered, manifests};
 use serde_json::Value;
@@ -119,6 +119,9 @@ pub(crate) fn between(
     {
         return None;
     }
+    // A chart may put the value of a Secret into other objects too. Those that depend on a decrypted value show only their name.
+    let objects = before.objects.iter().chain(&after.objects);
+    let secrets = SecretValues::from_objects(objects.map(|found| &found.object), |_| true);
     let mut lines = Vec::new();
     for (key, sides) in without_hooks(application, touched_objects(before, after)) {
         match sides {
@@ -129,7 +132,11 @@ pub(crate) fn between(
             }
             (Some(old), Some(new)) => {
                 lines.push(key.to_string());
-                compare(&mut lines, &mut Vec::new(), &old.0, &new.0);
+                let mut redacted = [old.0.clone(), new.0.clone()];
+                for object in &mut redacted {
+                    redact_fields(object, &secrets);
+                }
+                compare(&mut lines, &mut Vec::new(), [&old.0, &new.0], &redacted);
             }
         }
     }
@@ -149,8 +156,14 @@ fn is_hidden(object: &Object) -> bool {
     object.kind() == "Secret" || object.is_confidential()
 }
 
-/// Adds each single value that differs, below its path. Null stands for an absent value.
-fn compare(lines: &mut Vec<String>, path: &mut Vec<Step>, old: &Value, new: &Value) {
+/// Adds each single value that differs, below its path. Null stands for an absent value. The texts come from the `redacted`
+/// objects, because only a whole object shows which argument follows `--password`.
+fn compare(
+    lines: &mut Vec<String>,
+    path: &mut Vec<Step>,
+    [old, new]: [&Value; 2],
+    redacted: &[Value; 2],
+) {
     if old == new {
         return;
     }
@@ -163,13 +176,16 @@ fn compare(lines: &mut Vec<String>, path: &mut Vec<Step>, old: &Value, new: &Val
             found.map_or(&Value::Null, |(_, value)| *value)
         });
         path.push((*step).clone());
-        compare(lines, path, old, new);
+        compare(lines, path, [old, new], redacted);
         path.pop();
     }
     let field = FieldPath::new(path.clone());
     if steps.is_empty() {
         lines.push(format!("  {field}"));
-        let (old, new) = (shown(path, old), shown(path, new));
+        let (old, new) = (
+            shown(path, old, &redacted[0]),
+            shown(path, new, &redacted[1]),
+        );
         for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
             // Of a text with many lines, only those that differ.
             let others: BTreeSet<&str> = other.lines().collect();
@@ -211,22 +227,21 @@ fn children(value: &Value) -> Vec<(Step, &Value)> {
     }
 }
 
-/// A value as redacted text. People also put passwords into env variables and ConfigMaps, so the name decides.
-fn shown(path: &[Step], value: &Value) -> String {
-    let name = match path {
-        [.., Step::Element(keys), Step::Field(field)] if field == "value" => {
-            keys.first().map(|(_, name)| name)
-        }
-        [.., Step::Field(name)] => Some(name),
-        _ => None,
-    };
-    let probe = format!("{}=x", name.map_or("", String::as_str));
-    match value {
-        Value::Null => String::new(),
-        _ if redact(&probe) != probe => "[redacted]".to_owned(),
-        // A tag that is a commit's id looks like a key.
-        Value::String(text) if name.is_some_and(|name| name == "image") => text.clone(),
-        Value::String(text) if !text.is_empty() => redact(text),
-        other => other.to_string(),
+/// The text of a value, as the redacted object has it.
+fn shown(path: &[Step], value: &Value, redacted: &Value) -> String {
+    if value.is_null() {
+        return String::new();
+    }
+    let found = path.iter().try_fold(redacted, |parent, step| {
+        let child = children(parent)
+            .into_iter()
+            .find(|(other, _)| other == step);
+        child.map(|(_, child)| child)
+    });
+    match found {
+        Some(Value::String(text)) if !text.is_empty() => text.clone(),
+        Some(other) => other.to_string(),
+        // Redaction has changed the name of an element on the path.
+        None => REDACTED.to_owned(),
     }
 }

@@ -16,6 +16,7 @@ use git2::{
     FetchOptions, Oid, ProxyOptions, PushOptions, RemoteCallbacks, RemoteRedirect,
 };
 use regraft_model::proposal::BranchTemplate;
+use regraft_model::text::SecretValues;
 use secrecy::{ExposeSecret, SecretString};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -463,8 +464,8 @@ impl Connection {
             Credentials::None => None,
         };
         match secret.map(ExposeSecret::expose_secret) {
-            Some(secret) if text.contains(secret) => text.replace(secret, "[secret]"),
-            _ => text,
+            Some(secret) => SecretValues::from_values([secret]).redact(&text),
+            None => text,
         }
     }
 }

@@ -4,10 +4,10 @@
 
 use super::markdown::Page;
 use super::{alternatives, evidence};
-use regraft_api::{CommitDocument, HASH_CHARS_SHOWN, Story, after_colon, age, sentence, utc};
+use regraft_api::{CommitDocument, Story, after_colon, age, sentence, utc};
 use regraft_model::incident::Grade;
 use regraft_model::plan::{Answer, Delivery};
-use regraft_model::text::redact;
+use regraft_model::text::redact_prose;
 use regraft_model::time::Timestamp;
 
 /// For each part. An incident's 100 steps fit.
@@ -18,9 +18,9 @@ const PART_BYTES_MAX: usize = 128 * 1024;
 pub fn post_mortem(story: &Story) -> String {
     let mut page = Page::titled(&format!("Post-mortem of {}: {}", story.id, story.title));
     let account = &story.account;
-    page.paragraph(&public(&account.impact));
+    page.paragraph(&redact_prose(&account.impact));
     page.headline(&story.headline);
-    page.paragraph(&public(&sentence(&story.detail)));
+    page.paragraph(&redact_prose(&sentence(&story.detail)));
     cause(&mut page, story);
     if !account.figures.is_empty() {
         page.heading("Before and after the failure began");
@@ -30,7 +30,7 @@ pub fn post_mortem(story: &Story) -> String {
     list(&mut page, "Times", times(story));
     page.heading("Follow-up");
     page.paragraph(&match (&story.hindsight, story.ended_at) {
-        (Some(hindsight), _) => public(&match hindsight.grade {
+        (Some(hindsight), _) => redact_prose(&match hindsight.grade {
             Grade::Unknown => format!(
                 "It is unknown whether the last repair was right: {}.",
                 hindsight.message
@@ -50,7 +50,7 @@ pub fn post_mortem(story: &Story) -> String {
 fn cause(page: &mut Page, story: &Story) {
     let account = &story.account;
     page.heading("Cause");
-    page.paragraph(&public(match account.cause.as_str() {
+    page.paragraph(&redact_prose(match account.cause.as_str() {
         "" => "regraft recorded no cause.",
         cause => cause,
     }));
@@ -202,18 +202,5 @@ fn list(page: &mut Page, heading: &'static str, items: impl IntoIterator<Item = 
 }
 
 fn redacted(lines: impl IntoIterator<Item = String>) -> Vec<String> {
-    lines.into_iter().map(|it| public(&it)).collect()
-}
-
-/// People type the reason of a veto, and this file stays in Git for good. A whole commit id looks like a token, so it is cut first.
-fn public(text: &str) -> String {
-    let words = text.split_inclusive(|it: char| !it.is_ascii_alphanumeric());
-    let cut = words.map(|word| {
-        let rest = word.trim_start_matches(|it: char| it.is_ascii_hexdigit());
-        match word.len() - rest.len() {
-            40 | 64 if rest.len() <= 1 => format!("{}{rest}", &word[..HASH_CHARS_SHOWN]),
-            _ => word.to_owned(),
-        }
-    });
-    redact(&cut.collect::<String>())
+    lines.into_iter().map(|it| redact_prose(&it)).collect()
 }

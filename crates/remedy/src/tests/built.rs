@@ -301,6 +301,26 @@ fn a_proposal_shows_the_rendered_difference_without_secrets() {
 }
 
 #[test]
+fn a_rendered_difference_hides_arguments_and_the_values_of_secrets() {
+    let mut repository = Repository::releases(&[]);
+    repository.add(VALUES, "word: swordfish\nlogin: sunfish\n");
+    repository.add(
+        TEMPLATE,
+        "        args: [--password, {{ .Values.login }}, --greeting, {{ .Values.word }} ]\n---\n",
+    );
+    repository.add(TEMPLATE, &secret("{{ .Values.word }}"));
+    repository
+        .commit()
+        .change(VALUES, "one", "two")
+        .change(VALUES, "swordfish", "catfish")
+        .change(VALUES, "sunfish", "dogfish");
+    let plan = repository.plan(&mut repository.failing(&[]));
+    assert!(!plan.message.contains("fish"), "{}", plan.message);
+    let hidden = rendered_difference(&plan).filter(|line| line.ends_with("[redacted]"));
+    assert_eq!(hidden.count(), 4, "{}", plan.message);
+}
+
+#[test]
 fn a_long_rendered_difference_is_cut() {
     let mut repository = Repository::releases(&[]);
     repository.commit().add(

@@ -49,7 +49,7 @@ fn a_hook_that_says_no_may_say_yes_another_time_and_repeats_no_secret() {
         scene.world.hook(name, script);
         let mut repository = scene.repository();
         let reason = declined(repository.commit(&scene.request(), AT, &always()));
-        assert!(reason.starts_with("main is frozen: [secret]"), "{reason}");
+        assert!(reason.starts_with("main is frozen: [redacted]"), "{reason}");
         assert!(reason.ends_with(&format!("({verdict})")), "{reason}");
         assert_eq!(scene.world.tip("main"), scene.bad);
         scene.world.hook(name, "exit 0");

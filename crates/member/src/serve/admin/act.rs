@@ -9,6 +9,7 @@ use crate::serve::rights::Rights;
 use regraft_api::HASH_CHARS_MIN;
 use regraft_model::Incident;
 use regraft_model::id::{ApplicationName, ClusterName, RepositoryName, TargetKey};
+use regraft_model::text::{redact_prose, truncate};
 use regraft_model::waiting::open_timeout;
 use regraft_state::command::{Command, RejectionReason, Response};
 use regraft_state::compat::Feature;
@@ -433,9 +434,10 @@ pub(super) async fn fresh(member: &Member) -> Result<View, Refusal> {
     Ok(crate::serve::state::view(&member.replica)?)
 }
 
+/// A reason goes into the state, commits, pages and webhooks, so it is redacted once, before all of them.
 pub(super) fn reason(text: String) -> Result<String, Refusal> {
     match text.len() <= REASON_BYTES_MAX {
-        true => Ok(text.trim().to_owned()),
+        true => Ok(truncate(&redact_prose(text.trim()), REASON_BYTES_MAX)),
         false => Err(Refusal::invalid(
             format!("the reason is too long ({} bytes)", text.len()),
             format!("shorten it to {REASON_BYTES_MAX} bytes"),
@@ -487,4 +489,16 @@ fn no_repository(view: &View, name: &RepositoryName) -> Refusal {
     let known = view.heads.keys().map(|name| name.as_str());
     let action = "see `regraft get repositories`";
     Refusal::unknown("repository", name.as_str(), known, action)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_typed_reason_is_redacted_before_it_is_stored() {
+        let stored = super::reason(" it works with --password hunter2 ".to_owned()).ok();
+        assert_eq!(
+            stored.as_deref(),
+            Some("it works with --password [redacted]")
+        );
+    }
 }

@@ -14,6 +14,7 @@ use regraft_model::config::Application;
 use regraft_model::id::ClusterName;
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::problem::{Problem, Severity};
+use regraft_model::text::{SecretValues, redact_fields};
 use regraft_state::view::View;
 use regraft_wire::admin::v1 as wire;
 use serde_json::Value;
@@ -278,6 +279,11 @@ fn changed(preview: &Preview) -> Option<ObjectDiffDocument> {
                 .unified_diff()
                 .context_radius(CONTEXT_LINES)
                 .to_string();
+            let text = if text.is_empty() {
+                "  (only hidden values change)\n".to_owned()
+            } else {
+                text
+            };
             let change = match live {
                 Some(_) => ObjectChange::Changes,
                 None => ObjectChange::Creates,
@@ -321,6 +327,8 @@ fn plain(mut value: Value, before: Option<&Value>) -> String {
                 *secret = Value::from(placeholder);
             }
         }
+    } else {
+        redact_fields(&mut value, &SecretValues::default());
     }
     yaml(&value)
 }

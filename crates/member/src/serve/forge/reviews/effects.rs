@@ -3,6 +3,7 @@
 use regraft_api::{ObjectChange, ObjectDiffDocument, shown_object};
 use regraft_forge::effect::Effect;
 use regraft_model::confidential::hidden;
+use regraft_model::text::{SecretValues, redact_fields};
 use regraft_model::{Application, ClusterName, Object, ObjectKey};
 use regraft_render::{Rendered, selects};
 use regraft_state::view::View;
@@ -59,6 +60,9 @@ impl Difference {
         });
         let keys = BTreeSet::from_iter(old.keys().chain(new.keys()));
         let changed = Vec::from_iter(keys.into_iter().filter(|key| old.get(key) != new.get(key)));
+        // A chart may put the value of a Secret into other objects too.
+        let secrets =
+            SecretValues::from_objects(old.values().chain(new.values()).copied(), |_| true);
         let selects_pods = |all: &BTreeMap<ObjectKey, &Object>, service: &Object| {
             all.values().any(|workload| selects(service, workload))
         };
@@ -92,6 +96,7 @@ impl Difference {
                             key,
                             old.get(key).copied(),
                             new.get(key).copied(),
+                            &secrets,
                         )
                     })
                     .collect(),
@@ -156,6 +161,7 @@ fn diff(
     key: &ObjectKey,
     before: Option<&Object>,
     after: Option<&Object>,
+    secrets: &SecretValues,
 ) -> ObjectDiffDocument {
     // The values in a deployer's live object are not in Git, so the readers of a pull request may not know them.
     let has_live_values = application
@@ -166,7 +172,9 @@ fn diff(
         let value = if has_live_values {
             hidden(&object.0, before.map(|before| &before.0))
         } else {
-            shown_object(object.clone(), object)
+            let mut redacted = object.clone();
+            redact_fields(&mut redacted.0, secrets);
+            shown_object(redacted, object)
         };
         serde_saphyr::to_string(&value).unwrap_or_default()
     };
