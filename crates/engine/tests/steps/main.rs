@@ -40,6 +40,7 @@ mod outages;
 mod parked;
 mod proposals;
 mod reads;
+mod redaction;
 mod released_again;
 mod releases;
 mod repairs;

@@ -26,7 +26,7 @@ fn round_trips(text: &str) -> bool {
         return false;
     }
     let written = format!("- {text}\n- [{text}, a]\n");
-    let (found, broken) = documents("", written.as_bytes(), &mut written.len());
+    let (found, broken) = documents("", written.as_bytes(), &mut super::YamlBudget::default());
     let [found] = found.as_slice() else {
         return false;
     };
