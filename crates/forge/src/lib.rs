@@ -24,6 +24,7 @@ pub mod text;
 
 pub use app::{AppTokens, GitHubApp};
 pub use client::protected::{Merge, Protection};
+pub use client::review_status::{Candidate, Pipeline, StatusTarget};
 pub use client::{Account, Comment, Forge, Pull, PullState, Token};
 pub use error::{Credential, Error};
 pub use project::{Kind, Project};

@@ -1,6 +1,7 @@
 //! GitLab's REST API.
 
 use super::calls::{Call, Calls, page};
+use super::review_status::{Pipeline, StatusTarget};
 use super::{Account, Api, Comment, Pull, PullState, Text};
 use crate::Error;
 use crate::owners::{Owner, REVIEWERS_MAX};
@@ -57,6 +58,22 @@ struct Job {
     pipeline_id: Option<u64>,
 }
 
+/// Only the answer about one merge request has its pipeline.
+#[derive(Deserialize)]
+struct WithPipeline {
+    sha: Option<Revision>,
+    head_pipeline: Option<PipelineShape>,
+}
+
+#[derive(Deserialize)]
+struct PipelineShape {
+    id: u64,
+    sha: Revision,
+    #[serde(rename = "ref")]
+    reference: String,
+    status: String,
+}
+
 impl From<MergeRequest> for Pull {
     fn from(it: MergeRequest) -> Self {
         Self {
@@ -109,6 +126,58 @@ impl GitLab<'_> {
         Ok(members)
     }
 
+    /// None if the merge request is at another commit.
+    pub(super) fn status_target(
+        &self,
+        number: u64,
+        commit: &Revision,
+    ) -> Result<Option<StatusTarget>, Error> {
+        let request: WithPipeline = self.request("read a merge request", number).get()?;
+        if request.sha.as_ref() != Some(commit) {
+            return Ok(None);
+        }
+        // The pipelines of merged results and of merge trains run on a merge commit of GitLab's own.
+        let merges = ["merge", "train"].map(|kind| format!("refs/merge-requests/{number}/{kind}"));
+        let pipeline = request.head_pipeline.filter(|pipeline| {
+            // One green job would turn a skipped pipeline into a passed one.
+            pipeline.status != "skipped"
+                && (pipeline.sha == *commit || merges.contains(&pipeline.reference))
+        });
+        Ok(Some(StatusTarget::MergeRequest {
+            number,
+            commit: commit.clone(),
+            pipeline: pipeline.map(|pipeline| Pipeline {
+                id: pipeline.id,
+                commit: pipeline.sha,
+                reference: pipeline.reference,
+            }),
+        }))
+    }
+
+    /// The state of a context in one pipeline. Other pipelines of the commit may have it too.
+    pub(super) fn state_in(
+        &self,
+        pipeline: &Pipeline,
+        context: &str,
+    ) -> Result<Option<State>, Error> {
+        let jobs = self.jobs(&pipeline.commit, &pipeline.reference, context)?;
+        let job = jobs.iter().find(|job| job.pipeline_id == Some(pipeline.id));
+        Ok(job.map(|job| state_of(&job.status)))
+    }
+
+    /// GitLab finds the pipeline only if the commit, the ref and the id all match.
+    pub(super) fn set_status_in(&self, pipeline: &Pipeline, status: &Status) -> Result<(), Error> {
+        let mut body = status_body(&pipeline.reference, status);
+        body["pipeline_id"] = json!(pipeline.id);
+        self.post_status(&pipeline.commit, &body)
+    }
+
+    fn jobs(&self, commit: &Revision, reference: &str, context: &str) -> Result<Vec<Job>, Error> {
+        let path = ["repository", "commits", &commit.0, "statuses"];
+        let call = self.0.project("read commit statuses", &path);
+        call.with("ref", reference).with("name", context).list()
+    }
+
     /// The pipelines of a commit in which a context is pending.
     fn pending_pipelines(
         &self,
@@ -116,9 +185,7 @@ impl GitLab<'_> {
         branch: &str,
         context: &str,
     ) -> Result<Vec<u64>, Error> {
-        let path = ["repository", "commits", &commit.0, "statuses"];
-        let call = self.0.project("read commit statuses", &path);
-        let jobs: Vec<Job> = call.with("ref", branch).with("name", context).list()?;
+        let jobs = self.jobs(commit, branch, context)?;
         let pending = jobs.into_iter().filter(|job| job.status == "pending");
         Ok(pending.filter_map(|job| job.pipeline_id).collect())
     }
@@ -138,6 +205,30 @@ impl GitLab<'_> {
 
 fn pulls(requests: Vec<MergeRequest>) -> Vec<Pull> {
     requests.into_iter().map(Pull::from).collect()
+}
+
+fn state_of(word: &str) -> State {
+    match word {
+        "success" => State::Success,
+        "failed" => State::Failure,
+        "canceled" => State::Replaced,
+        _ => State::Pending,
+    }
+}
+
+/// Without `ref`, GitLab picks any branch that has the commit, also a proposal's.
+fn status_body(reference: &str, status: &Status) -> Value {
+    let state = match status.state {
+        State::Pending => "pending",
+        State::Success => "success",
+        State::Failure => "failed",
+        State::Replaced => "canceled",
+    };
+    let mut body = json!({"state": state, "name": status.context, "ref": reference, "description": status.description});
+    if let Some(link) = &status.link {
+        body["target_url"] = json!(link);
+    }
+    body
 }
 
 impl Api for GitLab<'_> {
@@ -305,30 +396,14 @@ impl Api for GitLab<'_> {
     fn statuses(&self, commit: &Revision) -> Result<Vec<(String, State)>, Error> {
         let path = ["repository", "commits", &commit.0, "statuses"];
         let jobs: Vec<Job> = self.0.project("read commit statuses", &path).list()?;
-        let state = |word: &str| match word {
-            "success" => State::Success,
-            "failed" => State::Failure,
-            "canceled" => State::Replaced,
-            _ => State::Pending,
-        };
         Ok(jobs
             .into_iter()
-            .map(|it| (it.name, state(&it.status)))
+            .map(|it| (it.name, state_of(&it.status)))
             .collect())
     }
 
     fn set_status(&self, commit: &Revision, branch: &str, status: &Status) -> Result<(), Error> {
-        let state = match status.state {
-            State::Pending => "pending",
-            State::Success => "success",
-            State::Failure => "failed",
-            State::Replaced => "canceled",
-        };
-        // Without `ref`, GitLab picks any branch that has the commit, also a proposal's.
-        let mut body = json!({"state": state, "name": status.context, "ref": branch, "description": status.description});
-        if let Some(link) = &status.link {
-            body["target_url"] = json!(link);
-        }
+        let mut body = status_body(branch, status);
         self.post_status(commit, &body)?;
         if status.state == State::Pending {
             return Ok(());

@@ -5,6 +5,7 @@ mod gitea;
 mod github;
 mod gitlab;
 pub(crate) mod protected;
+pub(crate) mod review_status;
 
 use crate::owners::Owner;
 use crate::status::{State, Status};

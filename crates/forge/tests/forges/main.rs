@@ -17,6 +17,7 @@ mod owners;
 mod projects;
 mod protected;
 mod releases;
+mod review_statuses;
 mod server;
 mod statuses;
 mod texts;

@@ -1,6 +1,6 @@
 //! The way from a member to one repository's forge: threads, pauses, the log and metrics.
 
-use crate::serve::git::Git;
+use crate::serve::git::{self, Git};
 use crate::serve::member::Member;
 use regraft_config as config;
 use regraft_forge::status::{Budget, State, Status, Write};
@@ -9,6 +9,7 @@ use regraft_model::Revision;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_process::{clock, failure};
+use regraft_repo::{Credentials, Repository};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -36,7 +37,7 @@ pub(super) struct Link {
     pub(super) settings: config::Forge,
     pub(super) git: Git,
     /// Held while a thread uses the clone for reviews. A thread may outlast its term.
-    pub(super) review_clone: Arc<Mutex<()>>,
+    review_clone: Arc<Mutex<()>>,
     forge: Arc<Forge>,
     /// The end of a rate limit.
     silent_until: Mutex<Timestamp>,
@@ -123,9 +124,7 @@ impl Link {
         branch: String,
         write: Write,
     ) -> Result<(), ForgeFailure> {
-        while !locked(budget).spend(clock::now()) {
-            clock::pause(WAIT_PERIOD).await;
-        }
+        pay_for_status(budget).await;
         self.call(work, move |forge| {
             forge.set_status(&write.commit, &branch, &write.status)
         })
@@ -195,6 +194,27 @@ impl Link {
             .map_err(|_| failed("a thread stopped without a result".to_owned(), next))
     }
 
+    /// Runs blocking work in the clone for branches that nobody has reviewed. `action` follows "cannot" in a failure.
+    pub(super) async fn in_review_clone<T: Send + 'static>(
+        &self,
+        action: String,
+        work: impl FnOnce(&mut Repository) -> Result<T, regraft_repo::Error> + Send + 'static,
+    ) -> Result<T, ForgeFailure> {
+        let (config, clone) = (self.repository.clone(), Arc::clone(&self.review_clone));
+        let folder = self.member.config.data_dir.join(git::REVIEW_CLONES);
+        let done = self.on_thread(move || -> Result<T, regraft_repo::Error> {
+            let _alone = locked(&clone);
+            let mut repository = git::open(&config, &folder)?;
+            repository.replace_credentials(Credentials::load(&config.credentials)?)?;
+            work(&mut repository)
+        });
+        done.await?.map_err(|error| ForgeFailure {
+            error: format!("cannot {action}: {}", failure::chain(&error)),
+            next: error.next_action(),
+            is_objection: false,
+        })
+    }
+
     /// Says how a loop does now. The log gets each failure once, and its end.
     pub(super) fn report(&self, work: Work, failure: Option<&ForgeFailure>) {
         let repository = &self.repository.name;
@@ -239,6 +259,13 @@ impl Retry {
 
     pub(super) fn succeeded(&mut self) {
         *self = Self::default();
+    }
+}
+
+/// Waits until the budget pays for one status.
+pub(super) async fn pay_for_status(budget: &Mutex<Budget>) {
+    while !locked(budget).spend(clock::now()) {
+        clock::pause(WAIT_PERIOD).await;
     }
 }
 

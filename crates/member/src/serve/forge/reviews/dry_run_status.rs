@@ -1,13 +1,18 @@
 //! Shows the result of a review as a commit status, which a branch may require.
 
 use super::Coverage;
-use crate::serve::forge::link::{ForgeFailure, Link, Work};
+use super::shown::ShownStatus;
+use crate::serve::forge::link::{ForgeFailure, Link};
+use regraft_forge::StatusTarget;
 use regraft_forge::dry_run::Review;
-use regraft_forge::status::{Budget, State, Write};
+use regraft_forge::status::{Budget, State, Status};
 use std::sync::Mutex;
 
-/// The status of one review, until the forge has it.
-pub(super) struct DryRunStatus(Option<Write>);
+/// The status of one review.
+pub(super) struct DryRunStatus {
+    status: Status,
+    shown: ShownStatus,
+}
 
 impl DryRunStatus {
     /// A review that will be repeated is not green yet.
@@ -16,29 +21,19 @@ impl DryRunStatus {
         if coverage == Coverage::Interrupted && status.state == State::Success {
             status.state = State::Pending;
         }
-        Self(Some(Write {
-            commit: review.head.clone(),
+        Self {
             status,
-        }))
+            shown: ShownStatus::default(),
+        }
     }
 
     pub(super) async fn report(
         &mut self,
         link: &Link,
         budget: &Mutex<Budget>,
-        branch: &str,
+        target: &StatusTarget,
     ) -> Result<(), ForgeFailure> {
-        let Some(write) = &self.0 else {
-            return Ok(());
-        };
-        let shown = link
-            .shown(Work::DryRuns, &write.commit, &write.status)
-            .await?;
-        if shown != Some(write.status.state) {
-            link.set_status(Work::DryRuns, budget, branch.to_owned(), write.clone())
-                .await?;
-        }
-        self.0 = None;
-        Ok(())
+        let status = self.status.clone();
+        self.shown.update(link, budget, target, status).await
     }
 }

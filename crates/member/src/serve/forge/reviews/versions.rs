@@ -1,10 +1,12 @@
 //! Fails the status of a pull request that brings a version which has failed in the fleet.
 
-use crate::serve::forge::link::{ForgeFailure, Link, Work};
+use super::shown::ShownStatus;
+use crate::serve::forge::link::{ForgeFailure, Link};
 use crate::serve::live::Follower;
 use regraft_api::{FailedVersion, failed_versions, targets_with_failures};
+use regraft_forge::StatusTarget;
 use regraft_forge::release::{versions_status, with_failed_versions};
-use regraft_forge::status::{Budget, State, Write};
+use regraft_forge::status::{Budget, State};
 use regraft_model::Revision;
 use regraft_model::version::Version;
 use regraft_state::history;
@@ -21,7 +23,7 @@ pub(super) struct VersionCheck {
     pub(super) unchecked: usize,
     /// Whether another try may find more.
     pub(super) is_interrupted: bool,
-    pub(super) shown: Option<State>,
+    pub(super) shown: ShownStatus,
 }
 
 impl VersionCheck {
@@ -30,7 +32,7 @@ impl VersionCheck {
         link: &Link,
         follower: &Follower,
         budget: &Mutex<Budget>,
-        branch: &str,
+        target: &StatusTarget,
     ) -> Result<(), ForgeFailure> {
         let marks = follower.read(|view| {
             Vec::from_iter(self.versions.iter().filter_map(|version| {
@@ -66,21 +68,7 @@ impl VersionCheck {
         status.link = origins
             .chain(failed.iter().map(|failed| &failed.origin))
             .find_map(|origin| link.page(&format!("incidents/{}", origin.as_ref()?.incident)));
-        let state = Some(status.state);
-        if self.shown != state && link.shown(Work::DryRuns, &self.commit, &status).await? != state {
-            link.set_status(
-                Work::DryRuns,
-                budget,
-                branch.to_owned(),
-                Write {
-                    commit: self.commit.clone(),
-                    status,
-                },
-            )
-            .await?;
-        }
-        self.shown = state;
-        Ok(())
+        self.shown.update(link, budget, target, status).await
     }
 }
 
