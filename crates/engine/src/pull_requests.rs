@@ -25,6 +25,8 @@ pub struct PullRequest {
     pub url: String,
     /// Why regraft cannot merge it, after the start of the phase in which it tried; since format 5.
     pub merge_refusal: Option<(Timestamp, String)>,
+    /// Whether a new commit on the head of the tracked branch would end that refusal; since format 6.
+    pub needs_rebuild: bool,
 }
 
 /// The pull requests by the keys of their memos.

@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::repository::{Repository, revision};
 use crate::store;
 use git2::ErrorCode;
-use regraft_model::Revision;
+use regraft_model::{Edit, Revision};
 
 /// A branch beside the tracked one.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +42,37 @@ impl Repository {
                 })),
                 Err(error) if error.code() == ErrorCode::NotFound => Ok(None),
                 Err(error) => Err(view.damaged(&error)),
+            }
+        })
+    }
+
+    /// Whether a branch is at `tip`, and a merge into the tracked branch would bring these edits and nothing else. It downloads
+    /// like [`Self::fetch_branch`].
+    ///
+    /// # Errors
+    /// As [`Self::fetch_branch`].
+    pub fn brings_exactly(
+        &mut self,
+        name: &str,
+        tip: &Revision,
+        edits: &[Edit],
+    ) -> Result<bool, Error> {
+        let Some(branch) = self.fetch_branch(name)?.filter(|branch| branch.tip == *tip) else {
+            return Ok(false);
+        };
+        let heads = self.sync(&[])?;
+        let tracked = self.tip(&heads)?;
+        self.with_view(|view| {
+            let (tip, base) = (view.commit(&branch.tip)?, view.commit(&branch.base)?);
+            let bases = view.git.merge_bases(tracked, tip.id());
+            // With several bases, Git merges against a mix of them, and one diff does not show the result.
+            if bases.map_err(|error| view.damaged(&error))?.len() != 1 {
+                return Ok(false);
+            }
+            match view.edited(&base, edits) {
+                Ok(tree) => Ok(tree == tip.tree_id()),
+                Err(Error::Edit { .. }) => Ok(false),
+                Err(error) => Err(error),
             }
         })
     }

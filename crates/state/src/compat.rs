@@ -68,6 +68,8 @@ pub enum Feature {
     History,
     /// Signals about the backends of routes, the shift of their weights, and the replacement of nodes.
     Rerouting,
+    /// The leader records that a pull request is behind its base, and the executor rebuilds the approved repair.
+    Rebuilds,
     /// Statuses list the sources that give no evidence, and operators retire sources.
     Sight,
 }
@@ -83,7 +85,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight => SIGHT_FORMAT,
+            Sight | Rebuilds => SIGHT_FORMAT,
         }
     }
 }

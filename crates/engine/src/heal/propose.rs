@@ -71,6 +71,12 @@ impl Remediation {
                             "the repair now affects a different set of applications",
                         ));
                     }
+                    Decision::Act(_) if step.needs_rebuild(plan) => {
+                        return Some(replan(format!(
+                            "{} takes only pull requests that are up to date, so regraft rebuilds the repair on its newest commit",
+                            plan.branch
+                        )));
+                    }
                     _ => {}
                 }
             }

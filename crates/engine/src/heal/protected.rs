@@ -1,7 +1,8 @@
 //! A proposal for a branch that refuses regraft's pushes. After an approval, the leader merges its pull request.
 //!
 //! Guarantees: the step Merging permits that merge ([`Incident::commit_to_merge`]). Anything that would abort a push withdraws the
-//! permission. An approval that needs a person pages once.
+//! permission. An approval that needs a person pages once. If the branch takes only pull requests that are up to date, the repair is
+//! planned again on the head. The approval is bound to the hash of the diff, so it lasts only if the diff stays the same.
 
 use super::{Step, waiting_step};
 use regraft_model::waiting::is_approval_blocked;
@@ -10,8 +11,21 @@ use regraft_state::command::Transition;
 
 /// A proposal without a pull request after this time has no working forge.
 const OPENING: Seconds = Seconds(10);
+/// How long after its approval a repair is rebuilt. A branch that moves faster than its checks run would have it rebuilt for good.
+const REBUILDING: Seconds = Seconds(3600);
 
 impl Step<'_> {
+    /// Whether the forge refuses the approved proposal only because the tracked branch has moved since its parent.
+    pub(super) fn needs_rebuild(&self, plan: &Plan) -> bool {
+        let incident = self.incident;
+        let approved_at = incident.approval.as_ref().map(|approval| approval.at);
+        let is_behind = self.state.pull_requests.of(&plan.id).is_some_and(|pull| {
+            let refused_in = pull.merge_refusal.map(|(since, _)| since);
+            pull.needs_rebuild && !pull.is_closed && refused_in == Some(incident.phase_since)
+        });
+        is_behind && approved_at.is_some_and(|at| self.now < at.plus(REBUILDING))
+    }
+
     /// Records who merges the proposal. `refusal` says why regraft cannot push it.
     pub(super) fn await_merge(&mut self, plan: &Plan, refusal: &str) -> Option<Transition> {
         let incident = self.incident;
@@ -45,9 +59,12 @@ impl Step<'_> {
                 return self.report(wait, vec![]);
             }
             let is_permitted = incident.commit_to_merge().is_some();
-            let refused = pull
-                .merge_refusal
-                .filter(|(since, _)| is_permitted && *since == incident.phase_since);
+            // The forge knows of a newer head before regraft has fetched it.
+            let awaits_head =
+                self.needs_rebuild(plan) && self.head().as_ref() == Some(&plan.parent);
+            let refused = pull.merge_refusal.filter(|(since, _)| {
+                is_permitted && !awaits_head && *since == incident.phase_since
+            });
             let Some((_, why)) = refused else {
                 wait.awaited = format!("the Git host to merge {proposal}");
                 return (!is_permitted).then(|| waiting_step(StepReason::Merging, wait, vec![]));

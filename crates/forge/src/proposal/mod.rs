@@ -56,6 +56,9 @@ pub struct Record {
     /// Why regraft cannot merge it, after the start of the phase in which it tried; since format 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub merge_refusal: Option<(Timestamp, String)>,
+    /// Whether a new commit on the head of the tracked branch would end that refusal; since format 6.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_rebuild: bool,
     /// Whether its incident has ended, and it says so.
     pub is_done: bool,
 }

@@ -98,11 +98,98 @@ fn a_closed_retargeted_or_extended_pull_request_is_not_merged() {
     for script in [
         vec![("GET /pulls/7", ok(pull("closed")))],
         vec![("GET /pulls/7", ok(retargeted))],
-        with_tip("e"),
     ] {
         assert!(matches!(merge(Kind::GitHub, script), Merge::Refused(_)));
     }
+    let head = commit("e");
+    assert_eq!(merge(Kind::GitHub, with_tip("e")), Merge::Changed { head });
     assert_eq!(merge(Kind::GitHub, with_tip("f")), Merge::Checking);
+}
+
+fn behind() -> Merge {
+    Merge::Behind { tip: commit("c") }
+}
+
+fn refusal(message: &str) -> String {
+    format!("the Git host refused regraft's merge ({message})")
+}
+
+#[test]
+fn github_tells_a_branch_that_is_behind_from_checks_that_run_or_fail() {
+    let put = format!(
+        "PUT /pulls/7/merge {}",
+        json!({"merge_method": "merge", "sha": commit("f")})
+    );
+    let project = json!({"allow_squash_merge": false, "allow_rebase_merge": false});
+    let missing = "2 of 2 required status checks are expected.";
+    let failing = "Required status check \"test\" is failing.";
+    for (state, message, expected) in [
+        ("behind", missing, behind()),
+        ("blocked", missing, Merge::AwaitsChecks(refusal(missing))),
+        ("blocked", failing, Merge::Refused(refusal(failing))),
+    ] {
+        let mut request = pull("open");
+        request["mergeable_state"] = json!(state);
+        let mut script = vec![
+            ("GET /pulls/7", ok(request.clone())),
+            ("GET ", ok(project.clone())),
+            (put.as_str(), not_allowed(message)),
+            ("GET /pulls/7", ok(request)),
+        ];
+        if expected == behind() {
+            let main = json!({"commit": {"sha": commit("c")}});
+            script.push(("GET /branches/main", ok(main)));
+        }
+        assert_eq!(merge(Kind::GitHub, script), expected);
+    }
+}
+
+#[test]
+fn gitlab_tells_a_branch_that_is_behind_from_a_pipeline_that_is_missing_or_failed() {
+    let mut request = merge_request("opened");
+    request["detailed_merge_status"] = json!("need_rebase");
+    let mut script = vec![("GET /merge_requests/7", ok(request.clone())); 2];
+    let main = json!({"commit": {"id": commit("c")}});
+    script.push(("GET /repository/branches/main", ok(main)));
+    assert_eq!(merge(Kind::GitLab, script), behind());
+    let put = format!(
+        "PUT /merge_requests/7/merge {}",
+        json!({"sha": commit("f"), "squash": false})
+    );
+    let why = refusal("405") + " in the status ci_must_pass";
+    for (pipeline, expected) in [
+        (json!(null), Merge::AwaitsChecks(why.clone())),
+        (json!({"status": "failed"}), Merge::Refused(why)),
+    ] {
+        request["detailed_merge_status"] = json!("ci_must_pass");
+        request["head_pipeline"] = pipeline;
+        let mut script = vec![("GET /merge_requests/7", ok(request.clone())); 2];
+        script.push((put.as_str(), not_allowed("405")));
+        assert_eq!(merge(Kind::GitLab, script), expected);
+    }
+}
+
+#[test]
+fn forgejo_finds_a_branch_behind_by_its_rule_or_by_the_only_merge_method() {
+    let post = format!(
+        "POST /pulls/7/merge {}",
+        json!({"Do": "fast-forward-only", "head_commit_id": commit("f")})
+    );
+    let project = json!({"allow_merge_commits": false, "allow_squash_merge": false, "allow_rebase": false, "allow_rebase_explicit": false});
+    let outdated = "not allowed to merge [reason: The head branch is behind the base branch]";
+    for (fork_point, answer) in [("a", None), ("b", Some(not_allowed(outdated)))] {
+        let mut request = pull("open");
+        request["merge_base"] = json!(commit(fork_point));
+        let mut script = vec![
+            ("GET /pulls/7", ok(request.clone())),
+            ("GET ", ok(project.clone())),
+            ("GET /pulls/7", ok(request)),
+        ];
+        script.extend(answer.map(|answer| (post.as_str(), answer)));
+        let main = json!({"commit": {"id": commit("c")}});
+        script.push(("GET /branches/main", ok(main)));
+        assert_eq!(merge(Kind::Forgejo, script), behind());
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Whole operations against real repositories, made and judged by the `git` command: over `file://`, and over http and
 //! ssh with the servers of the testbed.
 
+mod branch;
 mod commit;
 mod default_config;
 mod history;

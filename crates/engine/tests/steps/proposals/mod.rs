@@ -2,6 +2,7 @@
 
 mod branches;
 mod merging;
+mod rebuilding;
 
 use crate::scenarios::services::{Services, server};
 use crate::world::git::Answers;

@@ -7,10 +7,12 @@
 //! own clone ───> reviews ───┘
 //! ```
 //!
-//! Guarantees: the four loops of a repository wait for no other, and a dead forge delays no repair but one that would
-//! proceed past its own pull request. Each loop starts from the state and from the forge whenever this member begins to lead.
+//! Guarantees: the four loops of a repository wait for no other, but the check of a proposal that a person has changed shares the
+//! clone of the reviews. A dead forge delays no repair but one that would proceed past its own pull request. Each loop starts from
+//! the state and from the forge whenever this member begins to lead.
 
 mod link;
+mod merging;
 mod proposals;
 mod reviews;
 mod statuses;

@@ -4,14 +4,15 @@
 //! only saves calls and gives others the link: everything but a merge works while it cannot be written.
 
 use super::link::{ForgeFailure, Link, Retry, Work};
+use super::merging::{Base, Merging};
+use crate::serve::documents;
 use crate::serve::live::Follower;
 use crate::serve::memos::{self, Kept, Unwritten};
-use crate::serve::{documents, state};
 use regraft_api::{IncidentDocument, Story};
 use regraft_engine::Event;
 use regraft_engine::pull_requests::{PULL_MEMOS, pull_memo};
+use regraft_forge::Kind;
 use regraft_forge::proposal::{Case, Files, Progress, Record, Tending, as_of, plans, was_proposed};
-use regraft_forge::{Kind, Merge};
 use regraft_model::id::{IncidentId, PlanId};
 use regraft_model::incident::{Incident, Phase};
 use regraft_model::source::links::Lead;
@@ -36,8 +37,6 @@ const GITHUB_POLL_GAP: Duration = Duration::from_secs(5);
 const SCARCE_POLL_GAP: Duration = Duration::from_secs(60);
 /// Pause between two fetches for one merge. A merge into another branch, or an unsigned one, never arrives.
 const FETCH_PERIOD: Duration = Duration::from_secs(15);
-/// Pause after a refused merge. A review or a check may still allow it.
-const REFUSED_PERIOD: Duration = Duration::from_secs(30);
 /// Longest wait for a change of the state.
 const TICK: Duration = Duration::from_millis(250);
 /// Changes of the state within this time are read as one.
@@ -64,7 +63,7 @@ struct Entry {
     stepped_at: Option<Instant>,
     rested_at: Option<Instant>,
     fetched_at: Option<Instant>,
-    refused_at: Option<Instant>,
+    merging: Merging,
     retry: Retry,
 }
 
@@ -178,7 +177,7 @@ impl Entry {
             stepped_at: None,
             rested_at: None,
             fetched_at: None,
-            refused_at: None,
+            merging: Merging::default(),
             retry: Retry::default(),
         })
     }
@@ -282,39 +281,12 @@ impl Entry {
         })
     }
 
-    /// Merges an approved proposal that regraft may not push. The engine reads a refusal from the memo, and pages.
+    /// Merges an approved proposal that regraft may not push.
     async fn merge(&mut self, link: &Link) -> Result<(), ForgeFailure> {
-        let (incident, record) = (&self.incident, &self.tending.record);
-        let (since, number, base) = (incident.phase_since, record.number, incident.branch.clone());
-        let is_paused = record
-            .merge_refusal
-            .as_ref()
-            .is_some_and(|(at, _)| *at == since)
-            && self
-                .refused_at
-                .is_some_and(|at| at.elapsed() < REFUSED_PERIOD);
-        let Some(commit) = incident.commit_to_merge().cloned() else {
-            return Ok(());
-        };
-        if is_paused || !is_current(link, incident).await {
-            return Ok(());
-        }
-        let merge = if link.repository.trust.verify.is_some() {
-            // An untrusted merge commit would stop every deployment from the branch.
-            Merge::Refused("the repository's `verify` setting requires a trusted signature on the merge commit".to_owned())
-        } else {
-            link.call(Work::Proposals, move |forge| {
-                forge.merge(number, base.as_str(), &commit)
-            })
-            .await?
-        };
-        match merge {
-            Merge::Done => self.fetch(link).await,
-            Merge::Checking => {}
-            Merge::Refused(why) => {
-                self.refused_at = Some(clock::instant());
-                self.tending.record.merge_refusal = Some((since, why));
-            }
+        let record = &mut self.tending.record;
+        if self.merging.attempt(link, &self.incident, record).await? == Base::Moved {
+            self.fetched_at = None;
+            self.fetch(link).await;
         }
         Ok(())
     }
@@ -411,16 +383,6 @@ fn actor(link: &Link, login: &str) -> String {
     )
 }
 
-/// The last look before a merge: a linearizable read, so that it misses no veto and no suspension.
-async fn is_current(link: &Link, incident: &Incident) -> bool {
-    link.ready().await;
-    let replica = &link.member.replica;
-    replica.barrier().await.is_ok()
-        && state::standing(replica, &incident.id).is_ok_and(|standing| {
-            standing.suspension.is_none() && standing.incident.as_ref() == Some(incident)
-        })
-}
-
 /// Only a description needs Git. An empty diff has it written again, so it also stands for missing suspects.
 async fn explained(link: &Link, document: IncidentDocument) -> IncidentDocument {
     if document.incident.phase != Phase::Proposed {
@@ -482,6 +444,7 @@ mod tests {
             merge_refusal: Some((Timestamp(6), "no review".to_owned())),
             is_closed: true,
             is_closed_by_bot: true,
+            needs_rebuild: true,
             ..Record::default()
         };
         let read: PullRequest = serde_json::from_value(serde_json::json!(record)).unwrap();
@@ -494,6 +457,7 @@ mod tests {
                 merge_refusal: record.merge_refusal,
                 is_closed: true,
                 is_closed_by_bot: true,
+                needs_rebuild: true,
             }
         );
     }

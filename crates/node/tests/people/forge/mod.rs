@@ -11,6 +11,7 @@ mod authority;
 mod dry_run;
 mod gate;
 mod outage;
+mod proposals_behind;
 mod stage;
 
 use regraft_model::time::Timestamp;
