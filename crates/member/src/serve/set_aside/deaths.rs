@@ -34,6 +34,8 @@ pub(in crate::serve) enum Part {
     Application(ApplicationName),
     /// All that the pull request with this number changes.
     PullRequest(u64),
+    /// A commit of a merge queue.
+    MergeQueue,
 }
 
 /// How often one member died while it read an input.
@@ -47,7 +49,7 @@ pub(super) struct Deaths {
 
 impl GitInput {
     pub(super) fn is_pull_request(&self) -> bool {
-        matches!(self.part, Part::PullRequest(_))
+        matches!(self.part, Part::PullRequest(_) | Part::MergeQueue)
     }
 }
 
@@ -97,6 +99,7 @@ impl fmt::Display for GitInput {
             Part::Application(name) => {
                 write!(f, "application {name} at commit {commit} of {repository}")
             }
+            Part::MergeQueue => write!(f, "commit {commit} in the merge queue of {repository}"),
             Part::PullRequest(number) => write!(
                 f,
                 "pull request {number} of {repository} at commit {commit}"

@@ -143,7 +143,7 @@ impl SetAside {
         let consequence = match input.part {
             Part::Configuration => "applies no change of this commit",
             Part::Application(_) => "neither syncs nor repairs the application",
-            Part::PullRequest(_) => "does not review it",
+            Part::PullRequest(_) | Part::MergeQueue => "does not review it",
         };
         let why = format!(
             "{input} is set aside, because members died {} times while they read it. Until it tries again at {retry_at}, regraft {consequence}",
