@@ -339,6 +339,9 @@ pub struct TargetStatus {
     /// The sources that regraft had, and that give no evidence now; since format 6.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blind_spots: Vec<crate::sight::BlindSpot>,
+    /// What it remembers of its sources; since format 6. It is absent only in a status of an older format.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sight_record: Option<Box<crate::sight::SightRecord>>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched
@@ -511,6 +514,8 @@ words! {
         RevisionNotRead => "RevisionNotRead",
         /// The member has not read the application's files yet.
         NotReadYet => "NotReadYet",
+        /// The first list of a kind has not arrived yet.
+        Listing => "Listing",
         /// regraft cannot list or watch a kind.
         KindUnseen => "KindUnseen",
         /// The cluster's name now points to a different cluster.

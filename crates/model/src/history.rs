@@ -35,6 +35,9 @@ pub struct Release {
     pub has_bad_version: bool,
     /// The target's own verdict. It is never `Bad`; see [`Release::verdict`].
     pub result: ReleaseVerdict,
+    /// Whether regraft has withdrawn a verdict, because its metrics had ended before it; since format 6. The next verdict clears it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_withdrawn: bool,
     /// The incident that blames it. Only the state's copy has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blame: Option<ReleaseBlame>,

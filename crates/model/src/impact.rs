@@ -33,6 +33,12 @@ words! {
 }
 
 impl ImpactKind {
+    /// Whether metrics are its source.
+    #[must_use]
+    pub const fn needs_metrics(self) -> bool {
+        matches!(self, Self::Errors | Self::Latency | Self::LostTraffic)
+    }
+
     /// The class of an incident about it.
     #[must_use]
     pub const fn class(self) -> FailureClass {
@@ -117,6 +123,9 @@ pub struct Impact {
     /// Whether the rejected requests may have come on top of the usual ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_uncertain: bool,
+    /// Set if it showed as soon as a gap in the metrics ended: it may have begun at any time after this one. Since format 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unseen_since: Option<Timestamp>,
 }
 
 impl Impact {
@@ -142,6 +151,7 @@ impl Impact {
             is_unrouted: false,
             proxies: BTreeSet::new(),
             is_uncertain: false,
+            unseen_since: None,
         }
     }
 
@@ -359,6 +369,17 @@ impl ObjectChange {
     #[must_use]
     pub fn precedes(&self, impact: &Impact) -> bool {
         self.at <= impact.since.plus(Self::SLACK)
+    }
+
+    /// Whether it was unverified during the gap in the metrics that hides the onset of an impact.
+    #[must_use]
+    pub fn shares_gap_with(&self, impact: &Impact) -> bool {
+        let is_in_gap = |since: Timestamp| {
+            let verification = self.verification.as_ref();
+            since <= self.at.plus(Self::MAX_AGE)
+                && verification.is_none_or(|verification| verification.at > since)
+        };
+        self.precedes(impact) && impact.unseen_since.is_some_and(is_in_gap)
     }
 
     /// Whether an impact with a dated onset may have begun while it took effect.

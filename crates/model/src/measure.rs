@@ -8,6 +8,8 @@ use crate::words;
 
 /// Scrapes that a rate is taken over: it needs two, and one may be lost.
 pub const SCRAPES: u64 = 3;
+/// The intervals that regraft reads again in full detail: before a release, and after their source was away.
+pub const DETAILED_INTERVALS: i64 = 30;
 /// The longest usual time between two scrapes.
 pub const LONGEST_SCRAPE: crate::Seconds = crate::Seconds(60);
 

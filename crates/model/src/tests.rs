@@ -39,8 +39,8 @@ fn ties_between_causes_and_between_symptoms_have_a_fixed_order() {
 #[test]
 fn the_stored_words_of_sync_reasons_stay() {
     let words = Vec::from_iter(SyncReason::ALL.iter().map(|reason| reason.as_str()));
-    let stored = "Synced Applying Behind CorrectingDrift RevisionNotRead NotReadYet KindUnseen ClusterChanged \
-        HookFailed DeleteNeedsConfirmation OtherApplication ForeignInstallation";
+    let stored = "Synced Applying Behind CorrectingDrift RevisionNotRead NotReadYet Listing KindUnseen \
+        ClusterChanged HookFailed DeleteNeedsConfirmation OtherApplication ForeignInstallation";
     assert_eq!(words.join(" "), stored);
 }
 

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The label for [`Counted::proxy`].
 const PROXY: &str = "regraft_proxy";
 /// The intervals that a namespace's first close reading goes back.
-const HISTORY_INTERVALS: i64 = 30;
+const HISTORY_INTERVALS: i64 = regraft_model::measure::DETAILED_INTERVALS;
 /// Most namespaces of one reading beside those in focus, which wait for them. The rest take turns.
 const MAX_OTHERS: usize = 256;
 /// A query for counts repeats its namespaces three times as often as one for rates.
