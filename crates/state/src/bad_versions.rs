@@ -92,13 +92,26 @@ fn mark_all<'a>(
 
 /// Weakens the marks of the versions that a good release has brought.
 pub(crate) fn weaken(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
+    set_weakened(transaction, release, true)
+}
+
+/// Gives those marks their force back, because regraft has withdrawn the verdict.
+pub(crate) fn restore(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
+    set_weakened(transaction, release, false)
+}
+
+fn set_weakened(
+    transaction: &mut Transaction<'_>,
+    release: &Release,
+    is_weakened: bool,
+) -> Result<(), Halt> {
     for change in &release.changes {
         let key = table::bad_version(&change.to);
         if let Some(mark) = transaction.get::<BadVersion>(&key)? {
             transaction.put(
                 key,
                 &BadVersion {
-                    is_weakened: true,
+                    is_weakened,
                     ..mark
                 },
             )?;

@@ -296,6 +296,24 @@ pub enum Command {
         /// The page of the pull request.
         url: String,
     },
+    /// The leader can no longer fetch a repository, or can again; since format 6, as the next.
+    RecordRemote {
+        /// Repository.
+        repository: RepositoryName,
+        /// Absent once a fetch has succeeded.
+        blind_spot: Option<regraft_model::sight::BlindSpot>,
+    },
+    /// An operator declares that a lost source of evidence will not come back.
+    RetireSource {
+        /// The source.
+        source: regraft_model::sight::EvidenceSource,
+        /// Its cluster or repository.
+        place: String,
+        /// The only application that loses it; absent for all.
+        application: Option<ApplicationName>,
+        /// Their reason.
+        reason: String,
+    },
     /// An approval, a retry or a rollback by a person who does not operate the whole fleet. Since format 5.
     OnBehalfOf {
         /// The changed applications that the person operates.

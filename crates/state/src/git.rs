@@ -142,6 +142,7 @@ pub(crate) fn forget(
     transaction.delete(head);
     transaction.delete(configuration);
     crate::staging::clear(transaction, repository)?;
+    crate::sight::forget_remote(transaction, repository)?;
     for (key, retiring) in transaction.all::<Retiring>(prefix::RETIRING)? {
         if retiring.application.repository == *repository {
             transaction.delete(key);

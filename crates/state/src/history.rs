@@ -58,6 +58,12 @@ pub(crate) fn record(transaction: &mut Transaction<'_>, status: &TargetStatus) -
     if has_passed && blame.is_none() && reported.result == ReleaseVerdict::Good {
         bad_versions::weaken(transaction, reported)?;
     }
+    let was_good = known
+        .as_ref()
+        .is_some_and(|known| known.result == ReleaseVerdict::Good);
+    if was_good && reported.is_withdrawn {
+        bad_versions::restore(transaction, reported)?;
+    }
     if has_passed && blame.is_none() {
         bad_versions::mark_reverted_by_people(transaction, &status.key, reported)?;
     }

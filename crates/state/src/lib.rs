@@ -35,6 +35,7 @@ pub mod record;
 mod records;
 mod scope;
 mod session;
+pub mod sight;
 pub mod staging;
 pub mod store;
 pub mod stored;

@@ -255,6 +255,16 @@ fn execute(transaction: &mut Transaction<'_>, command: Command) -> Result<Respon
         Command::ClearVersion { version, reason } => {
             crate::bad_versions::clear(transaction, &version, &reason)
         }
+        Command::RecordRemote {
+            repository,
+            blind_spot,
+        } => crate::sight::record_remote(transaction, &repository, blind_spot.as_ref()),
+        Command::RetireSource {
+            source,
+            place,
+            application,
+            reason,
+        } => crate::sight::retire(transaction, (source, place), application, &reason),
         Command::RecordMerge { incident, url } => {
             audit::append(transaction, "Merged", incident.as_str(), url).map(|()| Response::Done)
         }

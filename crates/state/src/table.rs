@@ -27,6 +27,10 @@ pub mod prefix {
     pub const RELEASES: &str = "releases/";
     /// `BadVersion` by its version.
     pub const BAD_VERSIONS: &str = "badversions/";
+    /// The `BlindSpot` of a remote that the leader cannot fetch, by repository; since format 6, as the next.
+    pub const LOST_REMOTES: &str = "lostremotes/";
+    /// [`crate::sight::RetiredSource`] by source, place and application.
+    pub const RETIRED_SOURCES: &str = "retiredsources/";
     /// `Incident` by id.
     pub const INCIDENTS: &str = "incidents/";
     /// [`crate::record::Lock`] of repairs, by incident.

@@ -79,6 +79,8 @@ pub(crate) fn forget(
             status.troubles.clear();
             status.unsettled = Default::default();
             (status.signals, status.well_since) = (None, None);
+            status.blind_spots.clear();
+            status.sight_record = status.sight_record.map(|_| Box::default());
             transaction.put(key, &status)?;
         }
     }

@@ -24,7 +24,9 @@ use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
 /// The tables of a view. It omits the large ones: baselines, releases, the audit chain and the data of sessions.
-pub const TABLES: [&str; 16] = [
+pub const TABLES: [&str; 18] = [
+    prefix::LOST_REMOTES,
+    prefix::RETIRED_SOURCES,
     prefix::BAD_VERSIONS,
     prefix::STAGED,
     prefix::HEADS,
@@ -70,6 +72,10 @@ pub struct View {
     pub locks: BTreeMap<IncidentId, Lock>,
     /// The versions whose revert helped.
     pub bad_versions: BTreeMap<Version, BadVersion>,
+    /// The remotes that the leader cannot fetch.
+    pub lost_remotes: BTreeMap<RepositoryName, regraft_model::sight::BlindSpot>,
+    /// The sources that operators have retired lately, by their keys.
+    pub retired_sources: BTreeMap<String, crate::sight::RetiredSource>,
     /// Vetoes by fingerprint.
     pub vetoes: BTreeMap<String, Veto>,
     /// Inputs closed for healing.
@@ -275,6 +281,13 @@ impl View {
                 let mark: BadVersion = decode(key, value)?;
                 self.bad_versions.insert(mark.version.clone(), mark);
             }
+            prefix::LOST_REMOTES => {
+                self.lost_remotes.insert(rest.into(), decode(key, value)?);
+            }
+            prefix::RETIRED_SOURCES => {
+                self.retired_sources
+                    .insert(rest.to_owned(), decode(key, value)?);
+            }
             prefix::VETOES => {
                 self.vetoes.insert(rest.to_owned(), decode(key, value)?);
             }
@@ -328,6 +341,8 @@ impl View {
             prefix::BAD_VERSIONS => self
                 .bad_versions
                 .retain(|version, _| table::bad_version(version) != key),
+            prefix::LOST_REMOTES => drop(self.lost_remotes.remove(&RepositoryName::from(rest))),
+            prefix::RETIRED_SOURCES => drop(self.retired_sources.remove(rest)),
             prefix::VETOES => drop(self.vetoes.remove(rest)),
             prefix::CLOSED => {
                 let (application, tree) = rest.split_once('/').unwrap_or((rest, ""));

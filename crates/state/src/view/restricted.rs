@@ -43,6 +43,8 @@ impl View {
             incidents,
             locks,
             bad_versions,
+            lost_remotes,
+            retired_sources,
             vetoes,
             closed,
             suspensions,
@@ -78,6 +80,8 @@ impl View {
         }
         let names = BTreeSet::from_iter(targets.iter().map(|target| &target.application));
         let places = BTreeSet::from_iter(targets.iter().map(|target| &target.cluster));
+        lost_remotes.retain(|name, _| repositories.contains(name));
+        retired_sources.clear();
         heads.retain(|name, _| repositories.contains(name));
         configurations.retain(|name, _| repositories.contains(name));
         clusters.retain(|name, _| places.contains(name));
