@@ -21,6 +21,7 @@ mod obstacles;
 mod places;
 mod previews;
 mod read;
+mod reports;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,7 @@ pub use hub::{Hub, News};
 pub use names::application_name;
 pub use obstacles::Signing;
 pub use places::Place;
+pub use reports::StatusReport;
 pub use settings::{Allowed, GitAccess, Rule, Settings};
 pub use unit::{Hook, Origin, Phase, Running, Unit, is_deployer};
 

@@ -29,6 +29,7 @@ impl Unit {
             wishes: wishes.map(|name| object.annotation(name).map(str::to_owned)),
             spec,
             status,
+            report: crate::StatusReport::of(object, tool),
         })
     }
 }

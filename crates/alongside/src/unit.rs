@@ -35,6 +35,7 @@ pub struct Unit {
     pub(crate) wishes: [Option<String>; 2],
     pub(crate) spec: Spec,
     pub(crate) status: Status,
+    pub(crate) report: crate::StatusReport,
 }
 
 /// The part of a unit that makes its application.

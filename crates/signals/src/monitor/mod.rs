@@ -65,7 +65,7 @@ use regraft_model::measure::{Metric, Series};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{ObjectKey, Signal};
 pub use regression::Worse;
-pub use rows::{TOLD_APART, split_hash};
+pub use rows::{TOLD_APART, request_rates, split_hash};
 use rows::{by_workload, rows};
 use service::Service;
 use std::collections::BTreeMap;

@@ -175,6 +175,25 @@ pub(super) fn by_workload<'a, 's, M>(
     found
 }
 
+/// The request rates of each of these workloads that has any, oldest first.
+pub fn request_rates<'a>(
+    series: &[Series],
+    workloads: impl Iterator<Item = &'a ObjectKey>,
+) -> BTreeMap<&'a ObjectKey, Vec<(Timestamp, f64)>> {
+    let mut all = BTreeMap::new();
+    for (workload, mut own) in by_workload(series, workloads) {
+        own.retain(|one| one.metric == Metric::Requests);
+        let rates: Vec<_> = rows(&own)
+            .into_iter()
+            .filter_map(|(at, pods)| Some((at, pods.all().number(Metric::Requests)?)))
+            .collect();
+        if !rates.is_empty() {
+            all.insert(workload, rates);
+        }
+    }
+    all
+}
+
 /// The name of a ReplicaSet, split into the name of its workload and the hash of its template.
 #[must_use]
 pub fn split_hash(controller: &str) -> Option<(&str, &str)> {

@@ -90,6 +90,8 @@ const VIEWS: [View; 3] = [View::Pods, View::Proxy, View::Queue];
 #[derive(Debug, Default)]
 struct Track {
     points: Vec<Point>,
+    /// The end of the newest reading. Nothing was scraped between the last point and then.
+    read_until: Timestamp,
     impact: Option<Impact>,
     /// The known proxies that have passed its requests on. They stay, because a proxy drops the series of a broken route.
     proxies: BTreeSet<String>,
@@ -181,6 +183,17 @@ impl Counters {
                 .reduce(|sum, more| (sum.0 + more.0, sum.1 + more.1))
         });
         sums.max_by(|one, other| one.0.total_cmp(&other.0))
+    }
+
+    /// The last scrape of a workload's pods or its proxy, if the counts show that none has followed for longer than `patience`.
+    #[must_use]
+    pub fn unscraped_since(&self, workload: &ObjectKey, patience: Seconds) -> Option<Timestamp> {
+        let tracks = self.tracks.get(workload)?.iter().zip(VIEWS);
+        let (scraped_at, read_until) = tracks
+            .filter(|(_, view)| *view != View::Queue)
+            .filter_map(|(track, _)| Some((track.points.last()?.at, track.read_until)))
+            .max()?;
+        (scraped_at.plus(patience) < read_until).then_some(scraped_at)
     }
 
     /// Whether any workload has counts.
@@ -282,6 +295,7 @@ impl Track {
                 point.add(series.metric.count, value);
             }
         }
+        self.read_until = counts.until;
         let keep = if self.impact.is_some() {
             KEEP_WITH_IMPACT
         } else {
