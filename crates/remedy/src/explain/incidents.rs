@@ -52,6 +52,7 @@ pub fn recovery(
     let Some(service) = status.traffic.service(&blame.origin) else {
         // A workload that left Git harms nobody any more.
         let is_gone = status.is_judged()
+            && !status.has_lost_metrics_of(&blame.origin)
             && !status
                 .verified_inputs
                 .contains_key(&blame.origin.to_string());
@@ -70,7 +71,14 @@ pub fn recovery(
                 status.is_judged() && !has_trouble,
             )
         }
-        _ => (service.impact.clone(), service.watched.contains(&kind)),
+        _ => {
+            // A kind stays watched for a few intervals after its last sample.
+            let is_lost = kind.needs_metrics() && status.has_lost_metrics_of(&blame.origin);
+            (
+                service.impact.clone(),
+                service.watched.contains(&kind) && !is_lost,
+            )
+        }
     };
     let Some(impact) = impact else {
         return if is_seen {

@@ -181,7 +181,7 @@ fn may_have_come_before(
         && !change.object.reaches_pods()
         && change.at <= onset.since.plus(SYNC);
     (change.precedes(onset) || may_be_seen_late || Some(change.at) <= restarted_at)
-        && onset.since <= change.at.plus(ObjectChange::MAX_AGE)
+        && (onset.since <= change.at.plus(ObjectChange::MAX_AGE) || change.shares_gap_with(onset))
 }
 
 /// Whether a change is a deletion that still waits for a person.
@@ -197,6 +197,10 @@ fn weigh_time(
     restarted_at: Option<Timestamp>,
 ) {
     let impact = outage.onset();
+    // The end of a gap dates nothing: no request was seen to succeed after the change.
+    if change.shares_gap_with(impact) {
+        return odds.add(InMetricsGap);
+    }
     if had_passed(change, outage) {
         return odds.add(Verified);
     }
