@@ -32,6 +32,8 @@ pub(crate) struct SyncResult {
     pub(crate) holdups: BTreeMap<String, Holdup>,
     /// The other installations that have its objects.
     pub(crate) held_by: BTreeSet<String>,
+    /// Present if the status of the other tool is no evidence now.
+    pub(crate) deployer_loss: Option<crate::sight::Loss>,
 }
 
 /// What regraft saw of another tool's sync.
@@ -156,6 +158,7 @@ impl From<SyncStatus> for SyncResult {
             observed: None,
             holdups: BTreeMap::new(),
             held_by: BTreeSet::new(),
+            deployer_loss: None,
         }
     }
 }

@@ -10,6 +10,8 @@ pub(crate) enum Intent {
     Initialise,
     /// Record a head.
     Head(RepositoryName),
+    /// Record whether a remote can be fetched.
+    Remote(RepositoryName),
     /// Record a configuration.
     Configuration(RepositoryName),
     /// Acknowledge a sync request after a poll.
@@ -43,6 +45,7 @@ impl fmt::Display for Intent {
         match self {
             Intent::Initialise => f.write_str("initialise"),
             Intent::Head(repository) => write!(f, "head/{repository}"),
+            Intent::Remote(repository) => write!(f, "remote/{repository}"),
             Intent::Configuration(repository) => write!(f, "configuration/{repository}"),
             Intent::RemoteAsked(application) => write!(f, "asked/{application}"),
             Intent::Discovered => f.write_str("discovered"),

@@ -43,6 +43,7 @@ mod queue;
 mod reconcile;
 mod route;
 pub mod security;
+mod sight;
 mod small_map;
 mod sync;
 mod unpruned;
@@ -134,6 +135,7 @@ pub struct Engine {
     alertmanagers: Vec<Alertmanager>,
     targets: BTreeMap<TargetKey, Box<TargetParts>>,
     healer: Healer,
+    announcer: sight::Announcer,
     out: Outbox,
     /// When the last full resync ran.
     resynced_at: Timestamp,
@@ -154,6 +156,7 @@ impl Engine {
             alertmanagers: Vec::new(),
             targets: BTreeMap::new(),
             healer: Healer::default(),
+            announcer: sight::Announcer::default(),
             out: Outbox::default(),
             resynced_at: Timestamp::default(),
             resync_at: None,
@@ -269,6 +272,7 @@ impl Engine {
         let (state, sources, out) = (&self.state, &mut self.sources, &mut self.out);
         sources.refresh(state, now, out);
         self.leader.lead(state, sources, now, out);
+        self.announcer.announce(state, now, out);
         self.cache.watch(state, sources, out);
         self.measure(now);
         self.sources.rendered.sweep();

@@ -34,7 +34,7 @@ pub(crate) struct MemberState {
     pub(crate) pull_requests: PullRequests,
     /// Targets of all members that declare an object of another application.
     pub(crate) contesting: BTreeSet<TargetKey>,
-    /// Targets of all members that report rates of requests.
+    /// Targets of all members that report rates of requests, or have lost them.
     measured: BTreeSet<(ClusterName, ApplicationName)>,
     /// Targets of all members with a failing service.
     troubled: BTreeSet<TargetKey>,
@@ -128,7 +128,16 @@ impl MemberState {
             .collect()
     }
 
-    /// Whether any target in a cluster reports rates of requests.
+    /// The statuses in a cluster that report rates of requests, or have lost them.
+    pub(crate) fn measured_in(&self, cluster: &ClusterName) -> impl Iterator<Item = &TargetStatus> {
+        let first = (cluster.clone(), ApplicationName::default());
+        self.measured
+            .range(first..)
+            .take_while(move |(place, _)| place == cluster)
+            .filter_map(|(cluster, name)| self.view.statuses.get(&TargetKey::new(name, cluster)))
+    }
+
+    /// Whether any target in a cluster reports rates of requests, or has lost them.
     pub(crate) fn is_measured(&self, cluster: &ClusterName) -> bool {
         let mut from_cluster = self.measured.range((cluster.clone(), "".into())..);
         from_cluster.next().is_some_and(|(next, _)| next == cluster)
@@ -141,7 +150,7 @@ impl MemberState {
         include(
             &mut self.measured,
             &place,
-            status.filter(|status| has_rates(status)),
+            status.filter(|status| has_rates(status) || status.has_had_metrics()),
         );
         include(
             &mut self.troubled,

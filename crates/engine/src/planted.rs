@@ -6,6 +6,7 @@ use regraft_model::apply::{ClusterEvent, KindScope};
 use regraft_model::finding::{Change, SyncState, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::plan::{Action, TakeBack};
+use regraft_model::sight::EvidenceSource;
 use regraft_model::{
     Health, Incident, IncidentId, Plan, Policy, Signal, SyncReason, TargetKey, Timestamp,
 };
@@ -66,6 +67,10 @@ pub enum Bug {
     ApprovalQueues,
     /// An open incident does not page, however long it waits.
     SilentWait,
+    /// Revisions, releases and repairs are verified although a source gives no evidence.
+    VerifiesUnseen,
+    /// A status leaves its blind spots out, so nobody hears of them.
+    BlindSpotUnreported,
 }
 
 impl Engine {
@@ -121,6 +126,22 @@ pub(crate) fn hide_lost_sight(state: &MemberState, event: ClusterEvent) -> Optio
             Some(ClusterEvent::Listed { kind, scope })
         }
         event => Some(event),
+    }
+}
+
+/// The sources that a verification needs: a bug may need none.
+pub(crate) fn needed_sources(state: &MemberState) -> &'static [EvidenceSource] {
+    if state.is_planted(Bug::VerifiesUnseen) {
+        &[]
+    } else {
+        EvidenceSource::ALL
+    }
+}
+
+/// A status as it is reported: a bug may drop its blind spots.
+pub(crate) fn hide_blind_spots(state: &MemberState, status: &mut TargetStatus) {
+    if state.is_planted(Bug::BlindSpotUnreported) {
+        status.blind_spots.clear();
     }
 }
 

@@ -6,6 +6,7 @@ use super::past;
 use super::previous::PreviousSearch;
 use super::release::{Progress, Release};
 use super::rendering::{of_cluster, of_files};
+use super::reports;
 use super::revision::{Reading, RevisionReader, at_head, has_had_time};
 use super::scene::Scene;
 use super::settling::{Disagreement, Settling};
@@ -67,12 +68,17 @@ impl Follower {
         out: &mut Outbox,
     ) -> Option<Followed> {
         let application = target.application()?;
-        let scene = Scene::of(facts, target, application, application.deployer.as_ref()?);
+        let deployer = application.deployer.as_deref()?;
+        let scene = Scene::of(facts, target, application, deployer);
         let scene = match check_cluster_identity(target, out).map_or(scene, Err) {
             Ok(scene) => scene,
             Err(status) => {
+                let result = SyncResult {
+                    deployer_loss: reports::unreadable(facts, deployer, &target.key.cluster),
+                    ..status.into()
+                };
                 return Some(Followed {
-                    result: Some(status.into()),
+                    result: Some(result),
                     ..Followed::default()
                 });
             }
@@ -474,6 +480,7 @@ impl Follower {
                 .is_none_or(|commit| *commit == rendered.revision);
         SyncResult {
             holdups: crate::unpruned::holdups(scene.target, Some(scene.unit)),
+            deployer_loss: reports::overdue(scene, self.release.is_behind),
             in_sync_with: has_begun.then(|| (rendered.revision.clone(), rendered.tree.clone())),
             observed: Some(Observed {
                 status,

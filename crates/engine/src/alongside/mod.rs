@@ -18,6 +18,7 @@ mod previous;
 mod release;
 mod remotes;
 mod rendering;
+mod reports;
 mod revision;
 mod scene;
 mod settling;

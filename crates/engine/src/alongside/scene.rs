@@ -49,7 +49,7 @@ impl<'a> Scene<'a> {
         }
         let listing = || {
             unknown(
-                "Listing",
+                SyncReason::Listing.as_str(),
                 format!("regraft is still listing the objects of {tool} in {cluster}"),
             )
         };

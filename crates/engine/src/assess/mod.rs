@@ -80,6 +80,7 @@ pub(crate) struct Assessor {
     /// The workloads whose leak is already logged.
     leaks: BTreeSet<ObjectKey>,
     noticed: notices::Noticed,
+    sources: crate::sight::SourceTracker,
     /// People were paged for a failure that opens no incident.
     is_paged: bool,
     /// When it was last reported.
@@ -183,10 +184,13 @@ impl Assessor {
         }
         status.was_well = !status.is_seen() && (before.was_well || is_well(before));
         crate::compat::downgrade_status(target.state, &mut status);
+        self.sources
+            .follow(target, (before, &mut status), result.deployer_loss, out);
         self.verify_and_schedule(target, &mut status, well_before, out);
         if target.state.supports(Feature::History) {
             release::follow(target, &mut status, &changed);
         }
+        crate::planted::hide_blind_spots(target.state, &mut status);
         Some(status)
     }
 

@@ -4,10 +4,11 @@
 
 use super::figures::figures;
 use crate::metrics::workloads;
-use crate::{Rendered, Target};
+use crate::{Rendered, Target, planted};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
 use regraft_model::impact::{ImpactKind, ImpactStage, VerifiedBy};
+use regraft_model::sight::Sight;
 use regraft_model::sources::is_commit_id;
 use regraft_model::{ObjectKey, RepositoryName, Seconds, Timestamp};
 use std::collections::BTreeSet;
@@ -64,7 +65,13 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
         .inputs
         .keys()
         .filter(|key| status.unsettled.unverified.contains(&key.to_string()));
+    // A failure that kept a verified revision from passing vanishes with the metrics that showed it.
+    let is_seen = match status.sight_by(planted::needed_sources(target.state), Some(applied.at)) {
+        Sight::Well(_) => true,
+        Sight::Failing | Sight::NotSeen(_) => false,
+    };
     let is_verified = is_pending
+        && is_seen
         && status.verified.as_ref() == Some(applied)
         && !unverified.any(|key| may_have_changed(&release, key));
     if is_verified && release.figures.is_empty() {
@@ -82,7 +89,7 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
     }
     if is_verified && has_served(status, rendered, &release) {
         let evidence = status.verified_by.filter(|_| !is_scaled_to_zero(rendered));
-        release.result = verdict(target, &release, evidence);
+        (release.result, release.is_withdrawn) = (verdict(target, &release, evidence), false);
     }
     status.release = Some(release);
 }

@@ -215,6 +215,7 @@ pub(super) fn continue_from(impact: &mut Impact, earlier: Option<&Impact>, lag: 
             impact.likely_since = earlier.likely_since;
         }
         impact.peak = impact.peak.max(earlier.peak);
+        impact.unseen_since = earlier.unseen_since;
     }
 }
 

@@ -5,17 +5,18 @@ use super::regression::measured_for;
 use super::traffic::lag;
 use super::unsettled::left_unverified;
 use crate::deployed::Observed;
-use crate::{Feature, Target};
+use crate::{Feature, Target, planted};
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
 use regraft_model::impact::{ImpactKind, MOUNT_DELAY, VerifiedBy};
+use regraft_model::sight::Sight;
 use regraft_model::{Policy, Seconds, Timestamp, TreeId};
 use std::collections::BTreeMap;
 
 /// A revision that an outage keeps from being verified is checked again after this.
 const RECHECK_AFTER: Seconds = Seconds(5);
 
-/// Marks the applied inputs as verified once they were healthy for the policy's window without a break. Returns when to requeue
-/// while the window still runs. It begins at `well_before` if that is earlier, and lasts at least until `proof_due`.
+/// Marks the applied inputs as verified once regraft has seen them healthy for the policy's window without a break. Returns when to
+/// requeue while the window still runs. It begins at `well_before` if that is earlier, and lasts at least until `proof_due`.
 pub(super) fn verify_revision(
     target: Target<'_>,
     status: &mut TargetStatus,
@@ -32,9 +33,11 @@ pub(super) fn verify_revision(
         && failing.all(|workload| unsettled.workloads.contains(&workload));
     let well = status.is_well_since().or(unsettled.others_well_since);
     let well = well.filter(|_| is_steady);
-    let (Some(well_since), Some(applied)) = (well, status.applied.clone()) else {
-        return None;
+    let well_since = match status.sight_by(planted::needed_sources(target.state), well) {
+        Sight::Well(since) => since,
+        Sight::Failing | Sight::NotSeen(_) => return None,
     };
+    let applied = status.applied.clone()?;
     // Files that are applied again, as after a revert, are verified again: the failure may have had another cause.
     let has_newly_settled = !unsettled.unverified.is_subset(&unsettled.workloads);
     if status.verified.as_ref() == Some(&applied) && !has_newly_settled {
@@ -50,9 +53,11 @@ pub(super) fn verify_revision(
         .max(watched_for(target, status, &application.policy));
     let seen_since = well_since.max(applied.at);
     let until = well_before
+        .filter(|_| status.metrics_gap().is_none())
         .map_or(seen_since, |before| before.min(seen_since))
         .plus(verify_for.max(measured_for))
-        .max(proof_due.unwrap_or_default());
+        .max(proof_due.unwrap_or_default())
+        .max(gap_judged_at(target, status));
     if target.now < until {
         return Some(until);
     }
@@ -73,6 +78,17 @@ pub(super) fn verify_revision(
     verify_changes(target, status);
     status.verified = Some(applied);
     None
+}
+
+/// When every member has read the history of the last blind spot, and has reported what it shows.
+fn gap_judged_at(target: Target<'_>, status: &TargetStatus) -> Timestamp {
+    let back_at = status
+        .sight_record
+        .as_ref()
+        .and_then(|record| record.back_at);
+    back_at.map_or(Timestamp::default(), |at| {
+        at.plus(target.interval()).plus(RECHECK_AFTER)
+    })
 }
 
 /// Gives verified files the digests of this release of regraft. An older one may have counted fewer inputs.

@@ -90,6 +90,8 @@ impl Sources {
         let Some(tracked) = self.tracked.get_mut(repository) else {
             return;
         };
+        let error = outcome.as_ref().err().map(String::as_str);
+        tracked.note_fetch((state, now), repository, error, out);
         let (revision, relation) = match outcome {
             Ok(found) => found,
             Err(reason) => {

@@ -6,6 +6,7 @@ mod discovered;
 mod lead;
 mod neighbours;
 mod reading;
+mod remote;
 mod renderings;
 mod source;
 

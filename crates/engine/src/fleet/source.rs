@@ -40,6 +40,8 @@ pub(crate) struct TrackedBranch {
     /// Why the remote or a revision cannot be read, so the snapshot may be stale. An application with unreadable files
     /// reports that itself, and blocks no other.
     pub(crate) unreadable: Option<String>,
+    /// Since when each fetch has failed.
+    pub(crate) failing_since: Option<Timestamp>,
     /// Whether a forge has reported a push since the last poll.
     pub(crate) is_pushed: bool,
     /// When another member committed the newest repair that the leader has fetched for.

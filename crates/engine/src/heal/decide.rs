@@ -13,6 +13,7 @@ use regraft_model::git::{History, HistoryError};
 use regraft_model::impact::Contrast;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Delivery;
+use regraft_model::sight::Sight;
 use regraft_model::text::counted;
 use regraft_model::waiting::{PUSH_DEADLINE, is_approval_pending};
 use regraft_model::{
@@ -304,9 +305,12 @@ impl Step<'_> {
         {
             let status = self.status_in(cluster)?;
             let deployed = Deployed::of(status);
-            let healthy_since =
-                recovered_since(findings, status).filter(|_| deployed.is_complete());
-            if now < healthy_since?.plus(application.policy.confirm_for)
+            let recovered = recovered_since(findings, status).filter(|_| deployed.is_complete());
+            let healthy_since = match status.sight_by(self.sources_of_failure(), recovered) {
+                Sight::Well(since) => since,
+                Sight::Failing | Sight::NotSeen(_) => return None,
+            };
+            if now < healthy_since.plus(application.policy.confirm_for)
                 || !is_regression_over(incident, cluster, status)
             {
                 return None;

@@ -10,6 +10,7 @@ use crate::deployed::Deployed;
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
 use regraft_model::plan::Action;
+use regraft_model::sight::{EvidenceSource, Sight};
 use regraft_model::waiting::{PUSH_DEADLINE, awaits_effect};
 use regraft_model::{Incident, Phase, Plan, Remedy, Signal, SignalClass, Timestamp};
 use regraft_remedy::{IfSignalLasts, is_due, left_standing, spec};
@@ -123,7 +124,8 @@ impl Step<'_> {
             let classes = SignalClass::ALL.iter();
             for &class in classes.filter(|class| class.issue() == Some(issue)) {
                 let signals = status.and_then(|status| status.signals_of(class));
-                is_known &= signals.is_some();
+                is_known &=
+                    signals.is_some() && status.is_some_and(|status| can_show(status, class));
                 if let Some(signal) = signals.into_iter().flatten().find(is_repaired) {
                     let evidence = format!("{cluster}: {}", signal.evidence);
                     return Some((remedy, Worked::No(evidence)));
@@ -153,6 +155,19 @@ impl Step<'_> {
             .signals
             .keys()
             .all(|cluster| self.skips(cluster) || self.status_in(cluster).is_some_and(is_healthy))
+    }
+}
+
+/// Whether the absence of a signal is evidence. Metrics count for a few intervals after their source has ended.
+fn can_show(status: &TargetStatus, class: SignalClass) -> bool {
+    let source = if class.is_measured() {
+        EvidenceSource::Metrics
+    } else {
+        EvidenceSource::Cluster
+    };
+    match status.sight_by(&[source], Some(status.health_since)) {
+        Sight::Well(_) | Sight::Failing => true,
+        Sight::NotSeen(_) => false,
     }
 }
 

@@ -35,6 +35,7 @@ mod signals;
 mod silence;
 mod storm;
 mod trial;
+mod unseen;
 mod verify;
 mod veto;
 mod wait;
@@ -197,7 +198,7 @@ impl Remediation {
         }
 
         if now > step.deadline() && !step.awaits_forge() && !step.awaits_other_repair() {
-            let next = step.rung_timed_out();
+            let next = step.unseen_timed_out().or_else(|| step.rung_timed_out());
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
         }

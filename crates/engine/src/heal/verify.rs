@@ -4,6 +4,7 @@
 //! |---|---|
 //! | not in effect | keep it, and page if it needs a person ([`super::effect`]) |
 //! | worse | page, and take it back now ([`super::harm`]) |
+//! | not seen | keep it, and wait for the source ([`super::unseen`]) |
 //! | the same | take it back, and try the next suspect or rule ([`super::ladder`]) |
 //! | better | keep it |
 
@@ -11,13 +12,13 @@ use super::decide::is_regression_over;
 use super::ladder::{climb, has_next_rung, reverts_rung};
 use super::operation::operation_of;
 use super::{Remediation, Step, end};
-use crate::assess::well_since_for;
 use crate::deployed::has_effect;
 use crate::{Bug, Feature, MemberState, Sources, compat};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{ImpactKind, VerifiedBy};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
+use regraft_model::sight::Sight;
 use regraft_model::text::counted;
 use regraft_model::waiting::arrived_at;
 use regraft_model::{
@@ -270,8 +271,17 @@ impl Step<'_> {
             .filter(|at| *at <= now.plus(MAX_CLOCK_SKEW))
             .unwrap_or_default();
         for status in statuses {
-            let well_since = well_since_for(plan, status)
-                .filter(|_| is_regression_over(incident, &status.key.cluster, status))?;
+            let well_since = match self.sight_of_repair(plan, status) {
+                Sight::Well(since) if is_regression_over(incident, &status.key.cluster, status) => {
+                    since
+                }
+                // A source that is back within the window has held nothing up.
+                Sight::NotSeen(Some(spot)) if now >= healthy_since.plus(verify_for) => {
+                    let wait = self.wait_for_sight(spot);
+                    return self.report(wait, vec![]);
+                }
+                Sight::Well(_) | Sight::Failing | Sight::NotSeen(_) => return None,
+            };
             healthy_since = healthy_since
                 .max(well_since)
                 .max(status.applied.as_ref()?.at);

@@ -14,6 +14,7 @@ mod latency;
 mod memory;
 mod nearby;
 mod parts;
+mod readings;
 mod replicas;
 mod resources;
 mod schedules;
@@ -32,6 +33,7 @@ pub(crate) use backends::Backends;
 pub(crate) use focus::top_suspects;
 pub(crate) use nearby::Nearby;
 pub(crate) use parts::name_after_workloads;
+pub(crate) use readings::{Readings, RequestSeries};
 pub(crate) use replicas::{workloads, workloads_of};
 pub(crate) use services::services;
 pub(crate) use signals::{reportable_signals, signals};
@@ -54,6 +56,7 @@ type Namespaces = BTreeMap<String, BTreeSet<ApplicationName>>;
 #[derive(Debug, Default)]
 pub(crate) struct Measured {
     pub(crate) monitor: Monitor,
+    pub(crate) readings: Readings,
     pub(crate) calls: Calls,
     pub(crate) counters: regraft_signals::monitor::Counters,
     pub(crate) nearby: Nearby,
@@ -96,7 +99,9 @@ impl Measured {
 
     /// Whether measured requests pass through a workload or a Service, given as `namespace/name`.
     pub(crate) fn reaches(&self, name: &str) -> bool {
-        self.reached.contains(name) || self.counters.proxies().contains(name)
+        // Both sets date from the last counts, however old those are.
+        (self.reached.contains(name) || self.counters.proxies().contains(name))
+            && !self.readings.have_requests_ended()
     }
 
     /// Logs each anomaly once.
@@ -207,6 +212,14 @@ impl Metrics {
                 ..Measured::default()
             });
             measured.ahead = ahead;
+            let patience = sources.patience(&cluster);
+            if measured
+                .readings
+                .falls_silent(now, measured.since, patience)
+                && state.is_measured(&cluster)
+            {
+                out.queue.add_cluster(state, &cluster);
+            }
             if measured.requested != requested {
                 measured.requested = requested;
                 self.exchange.is_idle = false;

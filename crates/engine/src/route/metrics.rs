@@ -46,6 +46,11 @@ impl Engine {
             Ok((series, workloads)) => {
                 let patience = self.sources.patience(cluster);
                 measured.monitor.take(&series, moment, patience, &workloads);
+                if moment != Moment::Past {
+                    let readings = &mut measured.readings;
+                    readings.take((now, spec.interval), (&series, moment), &workloads);
+                    readings.follow_callers(self.state.measured_in(cluster));
+                }
                 measured.log_anomalies(cluster, &mut self.out);
                 measured.problem.clear();
             }
@@ -60,6 +65,7 @@ impl Engine {
         self.enqueue_changed_signals(now, cluster, |target| {
             !(has_failed && is_unmeasured(target))
         });
+        self.enqueue_changed_sight(now, cluster);
     }
 
     pub(super) fn measured_own(
@@ -233,6 +239,17 @@ impl Engine {
         {
             self.enqueue_changed_signals(now, cluster, |_| true);
         }
+    }
+
+    /// Queues the targets that have lost metrics, or have got them back.
+    fn enqueue_changed_sight(&mut self, now: Timestamp, cluster: &ClusterName) {
+        let facts = self.facts(now);
+        let changed = self
+            .state
+            .my_targets_in(cluster)
+            .filter(|key| crate::sight::has_news(facts.target(key)));
+        let changed = Vec::from_iter(changed.cloned());
+        self.out.queue.targets.extend(changed);
     }
 
     /// Queues the selected targets whose signals differ from their status.

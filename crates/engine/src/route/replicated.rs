@@ -135,6 +135,8 @@ impl Engine {
             prefix::RETIRING
             | prefix::CONFIGURATIONS
             | prefix::SUSPENSIONS
+            | prefix::LOST_REMOTES
+            | prefix::RETIRED_SOURCES
             | prefix::BAD_VERSIONS => self.out.queue.add_all(&self.state),
             _ => {}
         }

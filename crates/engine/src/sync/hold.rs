@@ -10,6 +10,7 @@ use crate::deployed::{SyncResult, rollback_of};
 use crate::{Outbox, Rendered, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
+use regraft_model::sight::Sight;
 use regraft_model::version::Version;
 use regraft_model::{Application, Incident, Object, Seconds, TargetKey, Timestamp};
 use regraft_remedy::identity;
@@ -167,7 +168,17 @@ fn unready_dependency(target: Target<'_>, dependency: &Dependency) -> Option<(Ho
             format!("is {}", status.health)
         }
         Some((status, _)) if !status.findings.is_empty() => "fails".to_owned(),
-        Some(_) => return None,
+        Some((status, _)) => match status.sight() {
+            // A verified dependency has proved itself before its source was lost.
+            Sight::NotSeen(Some(spot)) if status.verified != status.applied => {
+                let message = format!(
+                    "regraft cannot tell whether {name} is healthy in {cluster}, because it misses {}; see `regraft doctor`",
+                    spot.source.noun()
+                );
+                return Some((Hold::Dependency, message));
+            }
+            Sight::Well(_) | Sight::Failing | Sight::NotSeen(_) => return None,
+        },
     };
     let message = format!("{name} {state} in {cluster}; see `regraft describe application {name}`");
     Some((Hold::Dependency, message))

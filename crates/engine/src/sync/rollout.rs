@@ -7,6 +7,7 @@
 use crate::Rendered;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Hold, Partition};
+use regraft_model::sight::{BlindSpot, Sight};
 use regraft_model::text::counted;
 use regraft_model::{ClusterName, Fleet, Health, TargetKey, Timestamp, TreeId};
 use std::collections::BTreeMap;
@@ -34,6 +35,11 @@ pub(super) fn turn(
         status.filter(|status| runs(status, tree) && status.troubles.is_empty())
     };
     for partition in &partitions[..own] {
+        // A pause gives failures time to show, so it needs sight as much as the verification does.
+        let mut clusters = gating_clusters(fleet, partition);
+        if let Some(hold) = clusters.find_map(|cluster| unseen(running(cluster)?)) {
+            return Some(hold);
+        }
         let since =
             gating_clusters(fleet, partition).map(|cluster| verified_since(running(cluster)?));
         let since: Option<Vec<Timestamp>> = since.collect();
@@ -105,8 +111,9 @@ fn stopped(
 ) -> Option<(Hold, String)> {
     let fails =
         |status: &TargetStatus| status.health == Health::Degraded || !status.findings.is_empty();
-    let is_unknown =
-        |status: &TargetStatus| !status.is_judged() && status.verified != status.applied;
+    let is_unknown = |status: &TargetStatus| {
+        (!status.is_judged() || blind_spot(status).is_some()) && status.verified != status.applied
+    };
     let first = TargetKey::new(&target.application, &ClusterName::default());
     let all = statuses.range(first..).map(|(_, status)| status);
     let found = all
@@ -122,11 +129,30 @@ fn stopped(
             ),
         )
     } else {
-        (
-            Hold::Turn,
-            format!("{cluster} has the commit, and its health is unknown"),
-        )
+        unseen(found).unwrap_or_else(|| {
+            (
+                Hold::Turn,
+                format!("{cluster} has the commit, and its health is unknown"),
+            )
+        })
     })
+}
+
+/// The hold for a cluster that has the commit, and a blind spot.
+fn unseen(status: &TargetStatus) -> Option<(Hold, String)> {
+    let (cluster, source) = (&status.key.cluster, blind_spot(status)?.source);
+    let message = format!(
+        "{cluster} has the commit, and its health is unknown, because regraft misses {}",
+        source.noun()
+    );
+    Some((Hold::Turn, message))
+}
+
+fn blind_spot(status: &TargetStatus) -> Option<&BlindSpot> {
+    match status.sight() {
+        Sight::NotSeen(spot) => spot,
+        Sight::Well(_) | Sight::Failing => None,
+    }
 }
 
 /// The clusters that a partition waits for. It skips suspended ones, unless no other is left to try the commit.

@@ -9,6 +9,7 @@ mod answers;
 mod backends;
 mod baselines;
 mod blame;
+mod blind_spots;
 mod bots;
 mod calls;
 mod capacity;

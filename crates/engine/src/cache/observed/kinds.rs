@@ -38,7 +38,7 @@ pub(crate) struct CacheGap {
 }
 
 impl CacheGap {
-    const LISTING: &str = "Listing";
+    const LISTING: &str = SyncReason::Listing.as_str();
 
     /// Whether the gap ends by itself, once the first list has arrived.
     pub(crate) fn is_listing(&self) -> bool {

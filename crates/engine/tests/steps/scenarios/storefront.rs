@@ -30,6 +30,16 @@ const WINDOW_STEPS: usize = 36;
 /// Requests and errors a second, by the controller of the pods.
 type Rates = BTreeMap<String, (f64, f64)>;
 
+/// What the metrics source does instead of its work.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum MetricsFault {
+    Fails,
+    Empty,
+    /// It repeats its last reading.
+    Stale,
+    Hangs,
+}
+
 pub(crate) struct Storefront {
     services: Services,
     /// The services that reject their callers for a reason outside Git.
@@ -39,6 +49,12 @@ pub(crate) struct Storefront {
     /// The images whose pods answer 500, and those whose pods crash after the old ones have gone.
     pub(crate) failing_images: Vec<&'static str>,
     pub(crate) crashing_images: Vec<&'static str>,
+    pub(crate) metrics_fault: Option<MetricsFault>,
+    /// The services whose series the source lacks.
+    pub(crate) unscraped: Vec<&'static str>,
+    /// The readings that a fault has kept from regraft.
+    pub(crate) missed: Vec<Vec<Series>>,
+    last_reading: Vec<Series>,
     /// The ReplicaSet of each service that has its pods.
     running: BTreeMap<&'static str, String>,
     window: VecDeque<Rates>,
@@ -101,6 +117,10 @@ impl Storefront {
             keeps_connections: false,
             failing_images: Vec::new(),
             crashing_images: Vec::new(),
+            metrics_fault: None,
+            unscraped: Vec::new(),
+            missed: Vec::new(),
+            last_reading: Vec::new(),
             window: VecDeque::new(),
             steps: 0,
         };
@@ -142,10 +162,30 @@ impl Storefront {
             self.window.push_back(rates);
             self.steps += 1;
             if self.steps.is_multiple_of(12) {
-                let series = self.series(&[self.now]);
-                self.measure(Moment::Now, Ok(series));
+                self.read_metrics();
             }
         }
+    }
+
+    fn read_metrics(&mut self) {
+        let mut series = self.series(&[self.now]);
+        series.retain(|one| {
+            !self
+                .unscraped
+                .iter()
+                .any(|name| one.controller.starts_with(name))
+        });
+        match self.metrics_fault {
+            Some(_) => self.missed.push(series),
+            None => self.last_reading = series,
+        }
+        let outcome = match self.metrics_fault {
+            None | Some(MetricsFault::Stale) => Ok(self.last_reading.clone()),
+            Some(MetricsFault::Fails) => Err("connection refused".to_owned()),
+            Some(MetricsFault::Empty) => Ok(Vec::new()),
+            Some(MetricsFault::Hangs) => return,
+        };
+        self.measure(Moment::Now, outcome);
     }
 
     /// Lets time pass until a condition holds, and returns the seconds.
