@@ -3,6 +3,7 @@
 
 mod backfill;
 mod counter;
+mod gap;
 
 use super::clusters::Clusters;
 use super::engine::Engine;
@@ -10,6 +11,7 @@ use super::receive::Receiver;
 use backfill::{Backfill, Recipient};
 use counter::Counter;
 use futures::FutureExt as _;
+use gap::GapFinder;
 use regraft_config::MetricsService;
 use regraft_engine::{Event, LOOKS_AN_INTERVAL, Moment, SURVEY_INTERVALS};
 use regraft_model::ObjectKey;
@@ -132,6 +134,7 @@ impl Meter {
             has_calls_baseline: false,
             place: String::new(),
             backfill: Backfill::new(recipient, back),
+            gaps: GapFinder::default(),
         };
         let _runtime = self.runtime.enter();
         clock::start(current.clone().run_until_cancelled_owned(reader.run()));
@@ -216,6 +219,7 @@ struct Reader {
     /// What it is, for people.
     place: String,
     backfill: Backfill,
+    gaps: GapFinder,
 }
 
 impl Reader {
@@ -341,7 +345,22 @@ impl Reader {
     ) -> Result<Vec<Series>, Error> {
         self.backfill.advance(&store, wanted).await;
         let namespaces = wanted.keys().cloned().collect();
-        store.newest(&namespaces, self.newest()).await
+        let series = store.newest(&namespaces, self.newest()).await?;
+        let gap = self.gaps.before(&series, self.newest());
+        // A live value would put an incomplete history to use.
+        if let Some(gap) = gap.filter(|_| self.backfill.is_complete("", wanted)) {
+            match gap::read(store.as_ref(), namespaces, gap).await {
+                Ok(parts) => {
+                    for part in parts {
+                        self.tell(Moment::Now, Ok(part)).await;
+                    }
+                }
+                Err(error) => {
+                    tracing::warn!(cluster = %self.cluster, %error, "cannot read the history of a gap in the metrics");
+                }
+            }
+        }
+        Ok(series)
     }
 
     /// Tells the series whose history is incomplete, and returns the others.
