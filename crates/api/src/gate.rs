@@ -2,7 +2,7 @@
 //!
 //! Guarantees: only the release's own verdict passes it. A later release that replaced it, such as its revert, does not.
 
-use crate::history::{Releases, explanation};
+use crate::history::Releases;
 use regraft_model::history::{Release, ReleaseVerdict};
 use regraft_model::{ApplicationName, ClusterName, Revision, words};
 use serde::{Deserialize, Serialize};
@@ -84,6 +84,8 @@ impl GateQuery {
                 Awaited::Version => self.release_of_version(own),
                 Awaited::Unknown(_) => None,
             };
+            let blind_spot = releases.blind_spots.get(cluster);
+            let unseen = blind_spot.map_or_else(String::new, |cause| format!(", and {cause}"));
             let (result, message) = match (release, awaited) {
                 (Some(release), _)
                     if release.verdict() == ReleaseVerdict::Pending
@@ -92,17 +94,21 @@ impl GateQuery {
                     let message = format!("the release is a suspect in incident {id}");
                     (GateResult::Pending, message)
                 }
-                (Some(release), _) => (self.result(release.verdict()), explanation(release)),
+                (Some(release), _) => (
+                    self.result(release.verdict()),
+                    releases.reason(cluster, release),
+                ),
                 (None, Awaited::Commit(_, ahead)) if ahead.contains(cluster) => (
                     GateResult::Inconclusive,
                     "a later release is running, and regraft has no result for this one".to_owned(),
                 ),
-                (None, Awaited::Unknown(why)) => (GateResult::Pending, why.clone()),
+                (None, Awaited::Unknown(why)) => (GateResult::Pending, format!("{why}{unseen}")),
                 (None, _) => {
-                    let why = releases.obstacles.get(cluster).map_or("", String::as_str);
+                    let obstacle = releases.obstacles.get(cluster);
+                    let why = obstacle.map_or(unseen, |why| crate::after_colon(why));
                     (
                         GateResult::Pending,
-                        format!("the release is not deployed yet{}", crate::after_colon(why)),
+                        format!("the release is not deployed yet{why}"),
                     )
                 }
             };
@@ -220,5 +226,33 @@ mod tests {
             Inconclusive
         );
         assert_eq!(check(&[], false), Inconclusive);
+    }
+
+    #[test]
+    fn a_pending_gate_says_which_source_regraft_has_lost() {
+        let cause = "regraft cannot read the metrics of eu: connection refused";
+        let answer = |result, commit: &str| {
+            let release = Release {
+                revision: "2".into(),
+                result,
+                ..Release::default()
+            };
+            let releases = Releases {
+                clusters: [("eu".into(), vec![release])].into(),
+                blind_spots: [("eu".into(), cause.to_owned())].into(),
+                ..Releases::default()
+            };
+            let awaited = Awaited::Commit(commit.into(), BTreeSet::new());
+            let gate = GateQuery::default().answer(&awaited, &releases);
+            (gate.result, gate.message)
+        };
+        let unverified = format!("eu: the release is not verified, because {cause}");
+        assert_eq!(answer(ReleaseVerdict::Pending, "2"), (Pending, unverified));
+        let missing = format!("eu: the release is not deployed yet, and {cause}");
+        assert_eq!(answer(ReleaseVerdict::Good, "3"), (Pending, missing));
+        // regraft saw all of this release before it lost the source.
+        assert_eq!(answer(ReleaseVerdict::Good, "2").0, Passed);
+        let (_, by_pods) = answer(ReleaseVerdict::TooLittleTraffic, "2");
+        assert!(by_pods.ends_with("(ready pods only)"), "{by_pods}");
     }
 }

@@ -31,6 +31,8 @@ pub struct Releases {
     pub obstacles: BTreeMap<ClusterName, String>,
     /// The open incidents that suspect the newest release of a cluster.
     pub suspicions: BTreeMap<ClusterName, IncidentId>,
+    /// The source that regraft has lost for a cluster, and the cause, as a clause.
+    pub blind_spots: BTreeMap<ClusterName, String>,
 }
 
 /// The answer to `regraft history`.
@@ -124,6 +126,16 @@ impl Releases {
             .map_or(release.credited(), |commit| &commit.revision)
     }
 
+    /// The reason for the verdict on a release in a cluster.
+    pub(crate) fn reason(&self, cluster: &ClusterName, release: &Release) -> String {
+        match self.blind_spots.get(cluster) {
+            Some(cause) if release.verdict() == ReleaseVerdict::Pending => {
+                format!("the release is not verified, because {cause}")
+            }
+            _ => explanation(release),
+        }
+    }
+
     /// One document for each change, newest first.
     #[must_use]
     pub fn documents(&self) -> Vec<ReleaseDocument> {
@@ -133,7 +145,7 @@ impl Releases {
                     release,
                     Arrival {
                         is_running: index == 0,
-                        ..Arrival::of(cluster, release)
+                        ..Arrival::of(cluster, release, self.reason(cluster, release))
                     },
                 )
             })
@@ -175,13 +187,13 @@ impl Releases {
 }
 
 impl Arrival {
-    fn of(cluster: &ClusterName, release: &Release) -> Self {
+    fn of(cluster: &ClusterName, release: &Release, message: String) -> Self {
         Self {
             cluster: cluster.clone(),
             at: release.at,
             is_running: false,
             verdict: release.verdict(),
-            message: explanation(release),
+            message,
             incident: release.blame.as_ref().map(|blame| blame.incident.clone()),
             figures: release.figures.clone(),
             rows: release.figures.iter().flat_map(rows).collect(),
@@ -226,8 +238,8 @@ fn summary(release: &Release, from_git: Option<&Vec<String>>) -> String {
     changes.join("; ")
 }
 
-/// The reason for the verdict on a release.
-pub(crate) fn explanation(release: &Release) -> String {
+/// What a release itself says about its verdict.
+fn explanation(release: &Release) -> String {
     let busiest = release
         .figures
         .iter()
@@ -245,11 +257,14 @@ pub(crate) fn explanation(release: &Release) -> String {
                 "the release stayed healthy, but had too little traffic to tell whether it is good (requests: {requests})"
             ),
             None => {
-                "the release stayed healthy, but regraft has no request metrics for it".to_owned()
+                "the release stayed healthy, but regraft has no request metrics for it (ready pods only)".to_owned()
             }
         },
         (_, ReleaseVerdict::Replaced) => {
             "another release replaced it before regraft could verify it".to_owned()
+        }
+        (_, ReleaseVerdict::Pending) if release.is_withdrawn => {
+            "regraft has withdrawn its verdict, because the metrics had stopped before it".to_owned()
         }
         (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => match successes(&busiest) {
             Some(share) if busiest.successes < busiest.requests => {

@@ -34,6 +34,7 @@ pub(in crate::serve) struct Visible {
     active: Vec<ClusterName>,
     head: Option<Revision>,
     obstacles: BTreeMap<ClusterName, String>,
+    blind_spots: BTreeMap<ClusterName, String>,
     /// The inputs that open incidents suspect.
     suspects: BTreeMap<TreeId, IncidentId>,
     bad_versions: Vec<BadVersion>,
@@ -69,8 +70,13 @@ impl Visible {
             let sync = &view.statuses.get(&TargetKey::new(name, cluster))?.sync;
             (sync.state != SyncState::Synced).then(|| (cluster.clone(), sync.message.clone()))
         };
+        let blind_spot = |cluster: &ClusterName| {
+            let status = view.statuses.get(&TargetKey::new(name, cluster))?;
+            Some((cluster.clone(), status.blind_spots.first()?.message.clone()))
+        };
         Some(Self {
             name: name.clone(),
+            blind_spots: running.keys().filter_map(blind_spot).collect(),
             obstacles: running.keys().filter_map(obstacle).collect(),
             suspects: view
                 .open_incidents(name)
@@ -114,6 +120,7 @@ impl Visible {
             &self.name,
             &Vec::from_iter(self.running.into_keys()),
         )?;
+        releases.blind_spots = self.blind_spots;
         if let Some(commits) = Commits::of(member, &self.name).await {
             let from_git = async {
                 let _ = commits.explain(&mut releases).await;
@@ -142,6 +149,7 @@ impl Visible {
         };
         let mut releases = releases::read(member, &self.name, clusters)?;
         releases.obstacles = std::mem::take(&mut self.obstacles);
+        releases.blind_spots = std::mem::take(&mut self.blind_spots);
         for (cluster, own) in &mut releases.clusters {
             if let Some((newest, versions)) = own.first_mut().zip(self.running.remove(cluster)) {
                 if let Some(id) = self.suspects.get(&newest.tree) {

@@ -141,7 +141,12 @@ async fn report(
     for release in releases.documents() {
         let (commit, verdict) = (release.commit.revision.clone(), release.verdict);
         if known.get(&commit) != Some(&verdict) {
-            tell(link, budget, name, release).await?;
+            let is_withdrawn = releases
+                .clusters
+                .values()
+                .flatten()
+                .any(|own| own.is_withdrawn && *releases.commit_of(own) == commit);
+            tell(link, budget, name, release, is_withdrawn).await?;
         }
         verdicts.insert(commit, verdict);
     }
@@ -154,6 +159,7 @@ async fn tell(
     budget: &Mutex<Budget>,
     name: &ApplicationName,
     release: ReleaseDocument,
+    is_withdrawn: bool,
 ) -> Result<(), ForgeFailure> {
     let (commit, branch) = (
         release.commit.revision.clone(),
@@ -170,7 +176,9 @@ async fn tell(
     ));
     let shown = link.shown(Work::Verdicts, &commit, &status).await?;
     let concerns_failure = status.state == State::Failure || shown == Some(State::Failure);
-    if shown == Some(status.state) || !(concerns_failure || status.state == State::Success) {
+    // The arrival of a release in its next cluster does not take a success back. A withdrawn verdict does.
+    let is_result = status.state == State::Success || (is_withdrawn && shown.is_some());
+    if shown == Some(status.state) || !(concerns_failure || is_result) {
         return Ok(());
     }
     let mut commented = Ok(());
