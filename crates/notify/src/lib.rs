@@ -16,6 +16,7 @@ pub mod channel;
 mod error;
 mod escalation;
 mod hours;
+mod lost_sources;
 mod message;
 mod pace;
 mod pages;

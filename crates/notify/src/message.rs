@@ -165,6 +165,7 @@ impl Words {
             why: match about.kind {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
                 Kind::Incident => "This incident is no longer in regraft's records.",
+                Kind::BlindSpot => "The source is back, or no application depends on it any more.",
                 _ => "regraft no longer sees this problem.",
             }
             .to_owned(),

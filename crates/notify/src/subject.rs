@@ -85,6 +85,8 @@ words! {
         BadVersion => "RegraftBadVersion",
         /// A member cannot do its work.
         MemberFault => "RegraftMemberFault",
+        /// A source of evidence that regraft had gives none; since format 6.
+        BlindSpot => "RegraftBlindSpot",
         /// `regraft notify test`.
         Test => "RegraftTest",
     }
@@ -136,7 +138,8 @@ pub fn subjects(view: &View, known: &Known, now: Timestamp) -> Subjects {
         .filter_map(|it| escalation::of_dropped(view, it));
     let all = incidents
         .chain(dropped)
-        .chain(pages::of_targets(view, known, now));
+        .chain(pages::of_targets(view, known, now))
+        .chain(crate::lost_sources::subjects(view, now));
     all.map(|it| (it.about.key.clone(), it)).collect()
 }
 

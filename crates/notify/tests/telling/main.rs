@@ -9,6 +9,7 @@
 mod channels;
 mod crashes;
 mod ending;
+mod lost_sources;
 mod planning;
 mod servers;
 mod timing;
