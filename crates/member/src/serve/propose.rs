@@ -239,6 +239,7 @@ fn lane_of(command: &Command) -> usize {
         Command::RecordHead(NewHead { repository, .. })
         | Command::RecordConfiguration { repository, .. }
         | Command::ChangeConfiguration { repository, .. }
+        | Command::RecordRemote { repository, .. }
         | Command::ForgetRepository { repository } => repository.hash(&mut hasher),
         _ => {}
     }

@@ -49,6 +49,7 @@ mod render;
 mod replay;
 mod report;
 mod restore;
+mod retire_source;
 mod rollback;
 mod services;
 mod started;
@@ -208,6 +209,9 @@ enum Command {
     ConfirmDelete(act::ConfirmDeleteArgs),
     /// Forget a cluster that was deleted or recreated
     ForgetCluster(act::ForgetClusterArgs),
+    /// Stop waiting for metrics or another source that will not come back
+    #[command(after_help = retire_source::HELP)]
+    RetireSource(retire_source::RetireSourceArgs),
     /// Adopt the applications of a lost installation, for example after a disk failure
     TakeOver(take_over::TakeOverArgs),
     /// Add or remove members, or change the leader
@@ -408,6 +412,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::ForgetCluster(args) => connection::ask(&connection, async |client| {
             act::forget_cluster(client, &args).await
         }),
+        Command::RetireSource(args) => ask_resolved(&connection, args, retire_source::run),
     }
 }
 

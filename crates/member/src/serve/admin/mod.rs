@@ -30,6 +30,7 @@ mod refusal;
 mod replay;
 mod rollback;
 mod services;
+mod sight;
 mod stored_logs;
 mod verdicts;
 
@@ -292,6 +293,14 @@ impl Admin for Service {
     ) -> Answer<wire::Accepted> {
         let (actor, request) = self.operator(request, |_| Subject::Fleet)?;
         respond(act::forget_cluster(&self.0, actor, request).await)
+    }
+
+    async fn retire_source(
+        &self,
+        request: Request<wire::RetireSourceRequest>,
+    ) -> Answer<wire::Accepted> {
+        let (actor, request) = self.operator(request, sight::subject)?;
+        respond(sight::retire(&self.0, actor, request).await)
     }
 
     async fn take_over(&self, request: Request<wire::TakeOverRequest>) -> Answer<wire::Accepted> {

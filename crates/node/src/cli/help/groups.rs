@@ -57,6 +57,7 @@ const GROUPS: [(&str, &[&str]); 9] = [
             "restore",
             "take-over",
             "forget-cluster",
+            "retire-source",
         ],
     ),
     ("Get help", &["help", "reference", "completion", "version"]),

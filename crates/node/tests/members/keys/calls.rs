@@ -34,7 +34,7 @@ const ADMIN_CALLS: Rows = &[
         &[VIEWER, OPERATOR, ADMIN, MEMBER, OUTSIDER],
     ),
     (
-        "Sync Suspend Resume Approve Veto ConfirmDelete ForgetCluster Acknowledge Retry ClearVersion",
+        "Sync Suspend Resume Approve Veto ConfirmDelete ForgetCluster Acknowledge Retry ClearVersion RetireSource",
         &[OPERATOR, ADMIN],
     ),
     ("Doctor", &[OPERATOR, ADMIN, MEMBER, OUTSIDER]),

@@ -72,6 +72,7 @@ pub(super) async fn doctor(
             }
         }
     }
+    checks.extend(super::sight::checks(&view, regraft_process::clock::now()));
     checks.extend(view.suspensions.values().map(|suspension| {
         let message = format!(
             "{} has suspended it, so regraft repairs nothing there",
