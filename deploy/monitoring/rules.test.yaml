@@ -74,6 +74,21 @@ tests:
           - { labels: '{alertname="RegraftForgeFails"}', value: 1 }
           - { labels: '{alertname="RegraftCertificateExpires"}', value: 1 }
 
+  - name: a source that stays lost gives one alert, and one that is soon back gives none
+    interval: 1m
+    input_series:
+      - { series: 'regraft_confirmed_timestamp_seconds{job="r", instance="1"}', values: 0+60x20 }
+      - { series: 'regraft_confirmed_timestamp_seconds{job="r", instance="2"}', values: 0+60x20 }
+      - { series: 'regraft_blind_spots{job="r", instance="1", source="metrics", place="eu"}', values: 3x20 }
+      - { series: 'regraft_blind_spots{job="r", instance="2", source="metrics", place="eu"}', values: 3x20 }
+      - { series: 'regraft_blind_spots{job="r", instance="1", source="git", place="fleet"}', values: 0x5 3x14 }
+      - { series: 'regraft_blind_spots{job="r", instance="1", source="cluster", place="eu"}', values: 0x20 }
+    promql_expr_test:
+      - expr: count by (source, place) (ALERTS{alertname="RegraftSourceLost", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{source="metrics", place="eu"}', value: 1 }
+
   - name: members that have all gone still give alerts, and the targets of other jobs give none
     interval: 1m
     input_series:

@@ -63,6 +63,15 @@ groups:
           description: The application has had an open incident for two hours. A silence can keep it open for a week.
           runbook: "`regraft describe incident ID` shows what it waits for. See docs/run/troubleshooting.md#incidents."
 
+      - alert: RegraftSourceLost
+        expr: max by (job, source, place) (regraft_blind_spots and on (job, instance) regraft:member_current) > 0
+        for: 8m
+        labels: { severity: critical }
+        annotations:
+          summary: regraft has lost the source {{ $labels.source }}/{{ $labels.place }}
+          description: The source has given no evidence for eight minutes. regraft may miss failures, and gates stay pending.
+          runbook: "`regraft doctor` gives the cause and the next step. See docs/deploy/releases.md#when-regraft-cannot-see."
+
       - alert: RegraftClusterLost
         expr: max by (job, cluster) (regraft_cluster_ready) == 0
         for: 5m

@@ -4,10 +4,12 @@ use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
     ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
-    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, Series,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySourceAndPlace,
+    Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;
+use regraft_model::sight::EvidenceSource;
 use regraft_model::time::Timestamp;
 use regraft_state::view::View;
 
@@ -85,6 +87,7 @@ impl Series {
                 self.score.copy(&view);
                 self.alerts.copy(&member.alerts.known(), &view);
                 self.copy_applications(&view);
+                self.copy_blind_spots(&view);
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot count applications and incidents for /metrics")
@@ -103,6 +106,29 @@ impl Series {
             self.configuration_valid
                 .get_or_create(&label)
                 .set(i64::from(report.refused(&repository.name).is_none()));
+        }
+    }
+
+    /// Each cluster and each repository has its series from the start, so that a graph shows zero and not a hole.
+    fn copy_blind_spots(&self, view: &View) {
+        self.blind_spots.clear();
+        let set = |source: EvidenceSource, place: &str, targets: usize| {
+            let label = BySourceAndPlace {
+                source: source.as_str(),
+                place: place.to_owned(),
+            };
+            let targets = i64::try_from(targets).unwrap_or(i64::MAX);
+            self.blind_spots.get_or_create(&label).set(targets);
+        };
+        for cluster in view.clusters.keys() {
+            set(EvidenceSource::Cluster, cluster.as_str(), 0);
+            set(EvidenceSource::Metrics, cluster.as_str(), 0);
+        }
+        for repository in view.heads.keys() {
+            set(EvidenceSource::Git, repository.as_str(), 0);
+        }
+        for lost in view.lost_sources() {
+            set(lost.spot.source, lost.place, lost.targets.len());
         }
     }
 

@@ -18,6 +18,7 @@ labels! {
     ByResult { result: String }
     ByCluster { cluster: String }
     ByClusterAndResult { cluster: String, result: String }
+    BySourceAndPlace { source: &'static str, place: String }
     ByClusterAndVerb { cluster: String, verb: String }
     ByGit { repository: String, operation: String, result: String }
     ByPhase { phase: String, outcome: String }
@@ -63,6 +64,8 @@ series! {
             "Whether a repository could be read when this member last tried";
         configuration_valid: Family<ByRepository, Gauge> => "configuration_valid",
             "Whether the newest configuration in a repository is in use; if not, the previous one is";
+        blind_spots: Family<BySourceAndPlace, Gauge> => "blind_spots",
+            "Applications, counted for each cluster, for which a source that regraft had gives no evidence; `place` is the source's cluster or repository";
         escalated: Family<ByApplication, Gauge> => "application_escalated",
             "1 for an application that regraft escalated and that is not healthy yet";
         unresolved: Family<ByApplicationAndState, Gauge> => "incidents_unresolved",
