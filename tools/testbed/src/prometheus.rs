@@ -28,6 +28,7 @@ const LABELS: [(&str, &str); 2] = [
 #[derive(Debug)]
 pub struct Prometheus {
     process: Process,
+    program: Program,
     port: Port,
     agent: ureq::Agent,
 }
@@ -95,11 +96,26 @@ impl Prometheus {
         let agent = ureq::Agent::config_builder().proxy(None).build().into();
         let mut started = Self {
             process,
+            program,
             port,
             agent,
         };
         started.wait_ready()?;
         Ok(started)
+    }
+
+    /// Ends it, and keeps its port and its data.
+    pub fn stop(&mut self) {
+        self.process.stop();
+    }
+
+    /// Starts it again after [`Self::stop`].
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_again(&mut self) -> Result<(), Error> {
+        self.process = Process::start("prometheus", &self.program, self.process.log())?;
+        self.wait_ready()
     }
 
     /// Where it listens.

@@ -49,6 +49,7 @@ const PARTS: &[(Part, &[&str])] = &[
         Part::Prometheus,
         &[
             "node/healing::backtest",
+            "node/healing::blind_spots",
             "node/healing::disks",
             "node/healing::kyverno",
             "node/healing::metrics",
@@ -213,6 +214,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/chart::cluster",
     "node/examples::alongside",
     "node/healing::admission::an_unanswered",
+    "node/healing::blind_spots",
     "node/healing::datadog",
     "node/healing::disks",
     "node/healing::kyverno",

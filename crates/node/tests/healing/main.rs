@@ -8,6 +8,7 @@
 
 mod admission;
 mod backtest;
+mod blind_spots;
 mod datadog;
 mod disks;
 mod kyverno;
