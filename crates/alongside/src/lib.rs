@@ -23,6 +23,7 @@ mod places;
 mod previews;
 mod quote;
 mod read;
+mod reports;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,7 @@ pub use hub::{Hub, News};
 pub use names::application_name;
 pub use obstacles::Signing;
 pub use places::Place;
+pub use reports::StatusReport;
 pub use settings::{Allowed, GitAccess, Rule, Settings};
 pub use unit::{Hook, Origin, Phase, Running, Unit, is_deployer};
 

@@ -17,6 +17,7 @@ mod error;
 mod escalation;
 mod freeze;
 mod hours;
+mod lost_sources;
 mod message;
 mod pace;
 mod pages;

@@ -166,6 +166,7 @@ impl Words {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
                 Kind::HistoryRewritten => "Repairs in this repository are no longer paused.",
                 Kind::Incident => "This incident is no longer in regraft's records.",
+                Kind::BlindSpot => "The source is back, or no application depends on it any more.",
                 _ => "regraft no longer sees this problem.",
             }
             .to_owned(),

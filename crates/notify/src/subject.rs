@@ -87,6 +87,8 @@ words! {
         BadVersion => "RegraftBadVersion",
         /// A member cannot do its work.
         MemberFault => "RegraftMemberFault",
+        /// A source of evidence that regraft had gives none; since format 6.
+        BlindSpot => "RegraftBlindSpot",
         /// `regraft notify test`.
         Test => "RegraftTest",
     }
@@ -139,7 +141,8 @@ pub fn subjects(view: &View, known: &Known, now: Timestamp) -> Subjects {
     let all = incidents
         .chain(dropped)
         .chain(freeze::of_repositories(view))
-        .chain(pages::of_targets(view, known, now));
+        .chain(pages::of_targets(view, known, now))
+        .chain(crate::lost_sources::subjects(view, now));
     all.map(|it| (it.about.key.clone(), it)).collect()
 }
 

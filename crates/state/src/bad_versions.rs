@@ -92,6 +92,19 @@ fn mark_all<'a>(
 
 /// Weakens the marks of the versions that a good release has brought, and that have run.
 pub(crate) fn weaken(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
+    set_weakened(transaction, release, true)
+}
+
+/// Gives those marks their force back, because regraft has withdrawn the verdict.
+pub(crate) fn restore(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
+    set_weakened(transaction, release, false)
+}
+
+fn set_weakened(
+    transaction: &mut Transaction<'_>,
+    release: &Release,
+    is_weakened: bool,
+) -> Result<(), Halt> {
     let changes = release.changes.iter();
     for change in changes.filter(|change| !release.untried.contains(&change.to)) {
         let key = table::bad_version(&change.to);
@@ -99,7 +112,7 @@ pub(crate) fn weaken(transaction: &mut Transaction<'_>, release: &Release) -> Re
             transaction.put(
                 key,
                 &BadVersion {
-                    is_weakened: true,
+                    is_weakened,
                     ..mark
                 },
             )?;

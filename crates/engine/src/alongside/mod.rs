@@ -19,6 +19,7 @@ mod promotion;
 mod release;
 mod remotes;
 mod rendering;
+mod reports;
 mod revision;
 mod scene;
 mod settling;

@@ -9,6 +9,7 @@
 mod admission;
 mod backtest;
 mod checks;
+mod blind_spots;
 mod datadog;
 mod disks;
 mod kyverno;

@@ -10,6 +10,7 @@ mod channels;
 mod crashes;
 mod ending;
 mod freeze;
+mod lost_sources;
 mod planning;
 mod servers;
 mod timing;
