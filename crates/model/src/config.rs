@@ -115,6 +115,19 @@ pub struct MetricsSpec {
     pub queries: Vec<OwnQuery>,
 }
 
+impl MetricsSpec {
+    /// Whether its labels also select the series of another cluster in the same service.
+    #[must_use]
+    pub fn includes(&self, other: &Self) -> bool {
+        let is_shared = |(name, value): (&String, &String)| other.labels.get(name) == Some(value);
+        !self.credentials.is_empty()
+            && self.credentials == other.credentials
+            && (self.url == other.url || self.url.is_empty() || other.url.is_empty())
+            && !self.labels.is_empty()
+            && self.labels.iter().all(is_shared)
+    }
+}
+
 /// A custom metric.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

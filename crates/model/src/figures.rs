@@ -69,9 +69,14 @@ pub fn with_unit(metric: Metric, value: f64) -> String {
     // The lower edge of a usual range can be negative, but no metric can.
     let value = value.max(0.0);
     let (scaled, unit) = match metric {
-        Metric::Requests | Metric::Errors | Metric::LostPackets | Metric::NodeLostPackets => {
-            (value, "/s")
-        }
+        Metric::Requests
+        | Metric::Errors
+        | Metric::ProbeRequests
+        | Metric::RequestsWithPath
+        | Metric::RequestsWithoutPath
+        | Metric::SidecarRequests
+        | Metric::LostPackets
+        | Metric::NodeLostPackets => (value, "/s"),
         Metric::DiskIo | Metric::NodeDiskIo if value < MIB => (value / KIB, "Ki/s"),
         Metric::DiskIo | Metric::NodeDiskIo => (value / MIB, "Mi/s"),
         Metric::Latency if value < 1.0 => (value * 1000.0, "ms"),

@@ -91,7 +91,7 @@ pub struct Comparison {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Figures {
-    /// The number of requests.
+    /// The number of requests, without probes and scrapes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub requests: Option<u64>,
     /// Those that succeeded.
@@ -115,6 +115,11 @@ pub struct Figures {
     /// The lines in one pod of an error that the old pods did not log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_error_lines: Option<u32>,
+}
+
+impl Figures {
+    /// So many successes show, with 95 % confidence, that less than a tenth of the requests fail.
+    pub const MIN_REQUESTS: u64 = 30;
 }
 
 impl Release {

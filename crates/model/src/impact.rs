@@ -198,6 +198,26 @@ pub struct Route {
     /// Its middlewares, TLS settings and gateways.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub uses: BTreeSet<String>,
+    /// The hosts that it serves, with `*` for any; since format 6.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub hosts: BTreeSet<String>,
+    /// Those that it served before its recent changes, and no longer does; since format 6.
+    #[serde(rename = "droppedHosts", skip_serializing_if = "BTreeSet::is_empty")]
+    pub dropped_hosts: BTreeSet<String>,
+    /// Whether it takes a share of the requests of another Ingress with the same host; since format 6.
+    #[serde(rename = "isCanary", skip_serializing_if = "std::ops::Not::not")]
+    pub is_canary: bool,
+}
+
+impl Route {
+    /// Whether it may serve a host.
+    #[must_use]
+    pub fn serves(&self, host: &str) -> bool {
+        self.hosts.iter().any(|own| match own.strip_prefix('*') {
+            Some(domain) => host.ends_with(domain),
+            None => own == host,
+        })
+    }
 }
 
 impl Traffic {
@@ -250,6 +270,9 @@ pub struct ServiceStatus {
     /// Whether it has a Service, and no ready pod.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_unreachable: bool,
+    /// Whether its metrics show hardly any request but probes and scrapes; since format 6.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_idle: bool,
     /// The harm to its users.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub impact: Option<Impact>,

@@ -46,6 +46,7 @@ pub mod ownership;
 pub mod packed;
 pub mod plan;
 pub mod playbook;
+pub mod probes;
 pub mod problem;
 pub mod proposal;
 pub mod quantity;

@@ -3,6 +3,7 @@
 //! Pods are grouped by controller: the name of a pod without its last part. That is the ReplicaSet of a
 //! Deployment's pod (`web-5d4f9` of `web-5d4f9-x2k9p`), which separates revisions; for other kinds it is the workload.
 
+use crate::probes::Requester;
 use crate::time::Timestamp;
 use crate::words;
 
@@ -42,6 +43,14 @@ words! {
         NodeDiskPressure => "nodeDiskPressure",
         /// Packets a second that the worst of those nodes loses.
         NodeLostPackets => "nodeLostPackets",
+        /// Of the requests that did not fail, those with the path of a probe or a scrape.
+        ProbeRequests => "probeRequests",
+        /// Those with another path.
+        RequestsWithPath => "requestsWithPath",
+        /// Those that the program counts without their path.
+        RequestsWithoutPath => "requestsWithoutPath",
+        /// Those that a sidecar counts.
+        SidecarRequests => "sidecarRequests",
     }
 }
 
@@ -60,6 +69,19 @@ impl Metric {
     #[must_use]
     pub fn is_io(self) -> bool {
         Self::IO.contains(&self)
+    }
+
+    /// Whether it is the [part of the requests](Requester::metric) that one kind of sender may have sent. A part counts only
+    /// together with the requests of its own source.
+    #[must_use]
+    pub fn is_part_of_requests(self) -> bool {
+        matches!(
+            self,
+            Self::ProbeRequests
+                | Self::RequestsWithPath
+                | Self::RequestsWithoutPath
+                | Self::SidecarRequests
+        )
     }
 }
 
@@ -155,6 +177,8 @@ pub struct Counted {
     pub count: Count,
     /// The ingress controller that passed the requests on, as `namespace/controller`; empty for any other source.
     pub proxy: String,
+    /// Who may have sent the requests.
+    pub requester: Requester,
 }
 
 /// The steps in one interval of counts that are read scrape by scrape.

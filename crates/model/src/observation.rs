@@ -58,6 +58,7 @@ observations! {
         NewConnections:            Doubt(0.8),  "an earlier commit changed {it}, and these pods opened the first connections to it since then";
         OnlyChange:                Odds(6.0),   "it is the only change in the cluster within an hour";
         ProxyRefuses:              Odds(3.0),   "the proxy itself rejects the requests";
+        DropsHost:                 Odds(2.0),   "it removed the host {it}, which no other route serves, and all requests stopped";
         CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
     }
     "Failing requests: time" {

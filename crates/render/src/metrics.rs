@@ -111,8 +111,10 @@ fn query(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<OwnQuery> {
         query: query.trim().to_owned(),
         hurts: hurts.unwrap_or_default(),
     };
-    // Released versions let a query take the names of the metrics for disks and the network.
-    let is_taken = |metric: &Metric| metric.as_str() == name && !metric.is_io();
+    // Released versions let a query take the names of the metrics for disks, the network, and parts of the requests.
+    let is_taken = |metric: &Metric| {
+        metric.as_str() == name && !metric.is_io() && !metric.is_part_of_requests()
+    };
     if own.replaces().is_none() && Metric::ALL.iter().any(is_taken) {
         let message = format!("`{name}` is the name of a built-in metric");
         reader.fail(named_at, "SameName", message, "give it another name");

@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 
 /// Most rules of one route, and most Services of one rule: routes are replicated.
 const MAX_EACH: usize = 32;
+/// Longest DNS name.
+const MAX_HOST_BYTES: usize = 253;
 
 /// The place of a [route](regraft_model::ObjectKey::is_route) in the service graph.
 #[must_use]
@@ -74,7 +76,35 @@ pub fn route_of(object: &Object) -> Route {
             .chain(local)
             .take(MAX_EACH)
             .collect(),
+        hosts: hosts(object),
+        dropped_hosts: BTreeSet::new(),
+        is_canary: object.annotation("nginx.ingress.kubernetes.io/canary") == Some("true"),
     }
+}
+
+/// The hosts of a route. A rule without one takes any.
+fn hosts(object: &Object) -> BTreeSet<String> {
+    const ANY: &str = "*";
+    let of_ingress = object
+        .list("/spec/rules")
+        .iter()
+        .filter(|_| object.kind() == "Ingress")
+        .map(|rule| rule["host"].as_str().unwrap_or(ANY));
+    let matches = object.list("/spec/routes").iter();
+    let of_traefik = matches
+        .filter_map(|rule| rule["match"].as_str())
+        .flat_map(|text| text.split("Host(`").skip(1))
+        .filter_map(|rest| rest.split('`').next());
+    let listed = below(&object.0["spec"], &["hostnames", "fqdn"]);
+    let all = of_ingress
+        .chain(of_traefik)
+        .chain(listed.into_iter().filter_map(Value::as_str))
+        .filter(|host| host.len() <= MAX_HOST_BYTES);
+    let mut hosts = BTreeSet::from_iter(all.take(MAX_EACH).map(str::to_owned));
+    if hosts.is_empty() {
+        hosts.insert(ANY.to_owned());
+    }
+    hosts
 }
 
 /// The values of these fields at any depth; of a list, its items.
@@ -95,6 +125,33 @@ fn below<'a>(value: &'a Value, names: &[&str]) -> Vec<&'a Value> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn each_kind_of_route_lists_its_hosts() {
+        for (kind, spec, expected) in [
+            ("Ingress", json!({"rules": [{"host": "a.test"}]}), "a.test"),
+            ("Ingress", json!({"rules": [{}]}), "*"),
+            (
+                "HTTPRoute",
+                json!({"hostnames": ["a.test"], "rules": [{}]}),
+                "a.test",
+            ),
+            ("HTTPRoute", json!({"rules": [{}]}), "*"),
+            (
+                "HTTPProxy",
+                json!({"virtualhost": {"fqdn": "a.test"}}),
+                "a.test",
+            ),
+            (
+                "IngressRoute",
+                json!({"routes": [{"match": "Host(`a.test`) && Path(`/`)"}]}),
+                "a.test",
+            ),
+        ] {
+            let route = route_of(&Object(json!({"kind": kind, "spec": spec})));
+            assert_eq!(Vec::from_iter(route.hosts), [expected], "{spec}");
+        }
+    }
 
     #[test]
     fn each_kind_of_route_names_its_services_and_its_parts() {
