@@ -19,7 +19,11 @@ pub(crate) fn against_usual(name: &str, value: f64, usual: Band) -> String {
 
 const fn subject(metric: Metric) -> &'static str {
     match metric {
-        Metric::Requests => "the request rate",
+        Metric::Requests
+        | Metric::ProbeRequests
+        | Metric::RequestsWithPath
+        | Metric::RequestsWithoutPath
+        | Metric::SidecarRequests => "the request rate",
         Metric::Errors => "the error rate",
         Metric::Latency => "latency",
         Metric::Cpu => "CPU",

@@ -42,6 +42,7 @@ mod service;
 mod stored;
 mod strain;
 mod trail;
+mod users;
 mod versions;
 mod workload;
 
@@ -72,6 +73,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 pub use strain::{Others, Strain, Thresholds};
 pub use trail::Rise;
+pub use users::ExpectedProbes;
 pub use workload::{Scaler, Workload};
 
 /// The metrics with a baseline. The pod count has none: people and autoscalers choose it.

@@ -42,6 +42,7 @@ impl Row {
         let known = &mut self.0[metric as usize];
         *known = Some(match (metric, *known) {
             (_, None) => value,
+            (_, Some(known)) if metric.is_part_of_requests() => known + value,
             (
                 Metric::Requests
                 | Metric::Errors
@@ -104,8 +105,10 @@ impl<'s> Pods<'s> {
         let unseen = errors
             .filter(|(proxy, own)| *proxy > 2.0 * own)
             .map(|(proxy, own)| proxy - own);
+        let has_requests = own.number(Metric::Requests).is_some();
         for &metric in Metric::ALL {
             let added = match own.number(metric) {
+                _ if has_requests && metric.is_part_of_requests() => None,
                 None => proxy.number(metric),
                 Some(_) => unseen.filter(|_| matches!(metric, Metric::Requests | Metric::Errors)),
             };

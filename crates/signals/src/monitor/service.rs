@@ -12,6 +12,7 @@ use super::recent::Recent;
 use super::regression::Regression;
 use super::rows::{Pods, Row};
 use super::strain::StrainTracker;
+use super::users::ProbeHistory;
 use super::versions::Versions;
 use super::{Moment, WATCHED, Workload, is_fresh};
 use crate::metrics::{ForestWatch, Learning, Settings, Unknown, Verdict, Watch};
@@ -41,6 +42,7 @@ pub(super) struct Service {
     pub(super) strained: StrainTracker,
     pub(super) recent: Recent,
     pub(super) close_up: CloseUp,
+    pub(super) probes: ProbeHistory,
     pub(super) last: Option<(Timestamp, Row, Verdict)>,
     /// When its request rate was last measured.
     pub(super) load_seen_at: Option<Timestamp>,
@@ -71,6 +73,7 @@ impl Service {
             strained: StrainTracker::default(),
             recent: Recent::of(WATCHED),
             close_up: CloseUp::default(),
+            probes: ProbeHistory::default(),
             last: None,
             load_seen_at: None,
             is_live: false,
@@ -128,6 +131,7 @@ impl Service {
         self.follow_pods(at, pods, workload);
         if moment != Moment::Past && row.number(Metric::Requests).is_some() {
             self.load_seen_at = Some(at);
+            self.probes.record(at, workload.impact.probes);
         }
         if moment != Moment::Past && workload.is_tested {
             return self.skip_load_test(at, row, workload.detector);

@@ -3,10 +3,12 @@
 //! The test is a generalised likelihood ratio over all moments. Its threshold grows with their number, so it may be read after
 //! every scrape.
 
+use crate::monitor::users::{Doubtful, ExpectedProbes, share_of_users};
 use libm::log;
 use regraft_model::figures::percent;
 use regraft_model::impact::{Impact, ImpactStage};
-use regraft_model::measure::{COUNTER_MEMORY, Count, LONGEST_SCRAPE, STEPS_AN_INTERVAL};
+use regraft_model::measure::{COUNTER_MEMORY, Count, Counted, LONGEST_SCRAPE, STEPS_AN_INTERVAL};
+use regraft_model::probes::Requester;
 use regraft_model::{Seconds, Timestamp};
 use std::mem::discriminant;
 use std::ops::Range;
@@ -57,6 +59,10 @@ pub(super) struct Point {
     /// Those of the rejected and unrouted ones that a crawler seldom gets.
     refused: f32,
     waiting: f32,
+    /// Those of the successes and redirects that may be probes.
+    doubtful: Doubtful,
+    /// Those of the rejections and failures whose path shows them to be probes.
+    bad_probes: f32,
     /// No scrape came, because the proxy is gone.
     is_unseen: bool,
 }
@@ -219,6 +225,27 @@ pub(super) fn continues(points: &[Point], impact: &Impact) -> bool {
     impact.has_dated_errors()
         && baseline(&points[..before]).is_none()
         && now.share() > 0.75 * f64::from(impact.size)
+}
+
+/// The answers to users, and the successful ones. A proxy's own answers may be meant for any service.
+pub(super) fn answers_to_users(points: &[Point], probes: ExpectedProbes) -> (f64, f64) {
+    let sum = Sum::of(points, |point| {
+        point.rejected + point.failed - point.bad_probes
+    });
+    let redirected = Sum::of(points, |point| point.redirected).bad;
+    let doubtful = points.iter().map(|point| point.doubtful);
+    let doubtful = doubtful.fold(Doubtful::default(), Doubtful::plus);
+    let good = (sum.good + redirected - doubtful.explained(probes, sum.seconds)).max(0.0);
+    (good + sum.bad.max(0.0), good)
+}
+
+/// The share of the newest answers that went to users.
+pub(super) fn user_share(points: &[Point], probes: ExpectedProbes) -> f64 {
+    let points = newest(points, RECENT_S);
+    let all = Sum::of(points, |point| {
+        point.rejected + point.failed + point.redirected
+    });
+    share_of_users(answers_to_users(points, probes).0, all.good + all.bad)
 }
 
 /// Successes that have stopped.
@@ -556,15 +583,6 @@ impl Point {
         }
     }
 
-    /// All answers, and the successful ones. A proxy's own answers may be meant for any service.
-    pub(super) fn answers(&self) -> (f64, f64) {
-        let good = self.succeeded + self.redirected;
-        (
-            f64::from(good + self.rejected + self.failed),
-            f64::from(good),
-        )
-    }
-
     pub(super) fn unseen(at: Timestamp, step: Seconds) -> Self {
         Self {
             is_unseen: true,
@@ -572,9 +590,16 @@ impl Point {
         }
     }
 
-    pub(super) fn add(&mut self, count: Count, value: f64) {
+    pub(super) fn add(&mut self, counted: &Counted, value: f64) {
+        let (count, value) = (counted.count, value.max(0.0) as f32);
         if matches!(count, Count::Refused | Count::Blocked) {
-            self.refused += value.max(0.0) as f32;
+            self.refused += value;
+        }
+        match (count, counted.requester) {
+            (Count::Succeeded, requester) => self.doubtful.add(requester, value),
+            (Count::Redirected, requester) => self.doubtful.add_redirects(requester, value),
+            (_, Requester::Probe) => self.bad_probes += value,
+            _ => {}
         }
         *match count {
             Count::Succeeded => &mut self.succeeded,
@@ -583,7 +608,7 @@ impl Point {
             Count::Failed => &mut self.failed,
             Count::Unrouted | Count::Blocked => &mut self.unrouted,
             Count::Waiting => &mut self.waiting,
-        } += value.max(0.0) as f32;
+        } += value;
     }
 
     /// The first scrape after a long gap holds a counter's whole life, so it counts nothing. If only one pod was away, the size

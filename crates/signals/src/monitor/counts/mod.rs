@@ -13,6 +13,7 @@ mod compare;
 mod tests;
 
 use super::rows::{by_workload, split_hash};
+use super::users::ExpectedProbes;
 use compare::{Decline, Point, Shape};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
 use regraft_model::measure::{Count, Counted, Counts, Series};
@@ -66,6 +67,8 @@ pub struct CountContext<'a> {
     pub blamed: Option<&'a Impact>,
     /// Whether its Service also leads to another workload, so that a proxy counts for neither.
     pub shares_address: bool,
+    /// The requests that its pods get without any user.
+    pub probes: ExpectedProbes,
 }
 
 /// A recent change that may reach a workload.
@@ -161,10 +164,15 @@ impl Counters {
         &self.proxies
     }
 
-    /// The answers of a workload in a period of the last hour, and the successful ones. Of its pods and its proxy, the one that
-    /// saw more counts.
+    /// The answers to a workload's users in a period of the last hour, and the successful ones. Of its pods and its proxy, the
+    /// one that saw more counts.
     #[must_use]
-    pub fn answers(&self, workload: &ObjectKey, period: &Range<Timestamp>) -> Option<(f64, f64)> {
+    pub fn answers(
+        &self,
+        workload: &ObjectKey,
+        period: &Range<Timestamp>,
+        probes: ExpectedProbes,
+    ) -> Option<(f64, f64)> {
         let tracks = self
             .tracks
             .get(workload)?
@@ -172,13 +180,9 @@ impl Counters {
             .zip(VIEWS)
             .filter(|(_, view)| *view != View::Queue);
         let sums = tracks.filter_map(|(track, _)| {
-            let points = track
-                .points
-                .iter()
-                .filter(|point| period.contains(&point.at));
-            points
-                .map(Point::answers)
-                .reduce(|sum, more| (sum.0 + more.0, sum.1 + more.1))
+            let [start, end] = [period.start, period.end]
+                .map(|limit| track.points.partition_point(|point| point.at < limit));
+            (start < end).then(|| compare::answers_to_users(&track.points[start..end], probes))
         });
         sums.max_by(|one, other| one.0.total_cmp(&other.0))
     }
@@ -279,7 +283,7 @@ impl Track {
                 let point = new
                     .entry(at)
                     .or_insert_with(|| Point::empty(at, counts.step));
-                point.add(series.metric.count, value);
+                point.add(&series.metric, value);
             }
         }
         let keep = if self.impact.is_some() {
@@ -349,8 +353,9 @@ impl Track {
                     .filter(|decline| decline.share >= 0.75 * size)
             }));
         }
+        let user_share = compare::user_share(&self.points, context.probes);
         let impacts = declines.iter().filter_map(|decline| {
-            let mut impact = context.impact_of(decline, self.impact.as_ref())?;
+            let mut impact = context.impact_of(decline, user_share, self.impact.as_ref())?;
             impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
             impact.proxies.clone_from(proxies);
             Some(impact)
@@ -440,7 +445,12 @@ impl CountContext<'_> {
         })
     }
 
-    fn impact_of(&self, decline: &Decline, known: Option<&Impact>) -> Option<Impact> {
+    fn impact_of(
+        &self,
+        decline: &Decline,
+        user_share: f64,
+        known: Option<&Impact>,
+    ) -> Option<Impact> {
         let kind = match decline.shape {
             Shape::Failures | Shape::Rejections { .. } => ImpactKind::Errors,
             Shape::Loss => ImpactKind::LostTraffic,
@@ -482,7 +492,13 @@ impl CountContext<'_> {
         });
         let has_release = was_confirmed || coincides;
         let is_watched = was_confirmed || self.is_failing || !self.releases.is_empty();
-        let is_notable = decline.share >= NOTABLE_SHARE;
+        let is_notable = match decline.shape {
+            // Probes dilute refusals, which only counts show. Rates look after failures, and a crawler's 404s are no users'.
+            Shape::Rejections {
+                are_refusals: true, ..
+            } => decline.share >= user_share * NOTABLE_SHARE,
+            _ => decline.share >= NOTABLE_SHARE,
+        };
         let counts = match decline.shape {
             Shape::Failures => {
                 has_release || self.has_just_released(&impact) || (is_watched && is_notable)

@@ -1,6 +1,7 @@
 use super::*;
 use crate::tests::noise::Noise;
 use regraft_model::impact::InEffect;
+use regraft_model::probes::Requester;
 use regraft_model::workload::DEPLOYMENT;
 
 /// The release comes after this many seconds.
@@ -84,6 +85,7 @@ fn confirmed_behind<const N: usize>(
                 metric: Counted {
                     count,
                     proxy: proxy.into(),
+                    requester: Requester::User,
                 },
                 values,
             }
@@ -103,6 +105,7 @@ fn confirmed_behind<const N: usize>(
             is_failing: false,
             blamed: None,
             shares_address: false,
+            probes: ExpectedProbes::default(),
         };
         counters.take(&counts, &[(&key, context)].into());
         let impact = counters
@@ -411,5 +414,52 @@ fn only_the_proxy_of_a_service_answers_for_it() {
         );
         let (_, unnamed) = confirmed(seed, &route, rates).unwrap();
         assert_eq!(unnamed.proxies.len(), 2);
+    }
+}
+
+#[test]
+fn probes_do_not_dilute_the_refusals_of_users() {
+    for (requester, is_found) in [(Requester::Probe, true), (Requester::User, false)] {
+        let (key, releases) = (DEPLOYMENT.key("shop", "web"), release());
+        let mut counters = Counters::default();
+        for now_s in (-RELEASE_S..300).step_by(15) {
+            let series = |count, requester, value| Series {
+                namespace: "shop".into(),
+                controller: "web-5d4f9".into(),
+                metric: Counted {
+                    count,
+                    proxy: String::new(),
+                    requester,
+                },
+                values: vec![(at(now_s), value)],
+            };
+            let answer = if now_s > 0 {
+                Count::Refused
+            } else {
+                Count::Succeeded
+            };
+            let counts = Counts {
+                namespaces: ["shop".to_owned()].into(),
+                after: at(now_s - 15),
+                until: at(now_s),
+                step: Seconds(5),
+                series: vec![
+                    series(Count::Succeeded, requester, 150.0),
+                    series(answer, Requester::UserOrProbe, 3.0),
+                ],
+            };
+            let context = CountContext {
+                namespace: "shop",
+                confirm_for: Seconds(120),
+                releases: &releases,
+                is_failing: false,
+                blamed: None,
+                shares_address: false,
+                probes: ExpectedProbes::default(),
+            };
+            counters.take(&counts, &[(&key, context)].into());
+        }
+        let report = counters.impact(&key, at(300), Seconds(60));
+        assert_eq!(!report.impacts.is_empty(), is_found, "{report:?}");
     }
 }

@@ -17,12 +17,14 @@ mod usual;
 pub(super) use usual::Recurring;
 
 use super::rows::{Pods, Row};
+use super::users::user_share;
 use super::{Moment, Monitor, Service, WATCHED, Workload, is_fresh};
 use crate::metrics::{Band, Learning, Verdict};
 use indicator::Indicator;
 use regraft_model::ObjectKey;
 use regraft_model::impact::{Contrast, Impact, ImpactKind};
 use regraft_model::measure::{Metric, SCRAPES, Series};
+use regraft_model::probes::ProbeRates;
 use regraft_model::time::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use track::{NORMAL_AFTER, Observation, Sample, Track};
@@ -48,6 +50,10 @@ pub struct ImpactContext {
     pub is_unreachable: bool,
     /// When its application was last applied.
     pub applied_at: Option<Timestamp>,
+    /// The requests that its pods get without any user.
+    pub probes: ProbeRates,
+    /// Whether a pod is not ready. Its failing probes may then be the only errors.
+    pub has_unready_pod: bool,
 }
 
 impl Default for ImpactContext {
@@ -57,6 +63,8 @@ impl Default for ImpactContext {
             confirm_for: Seconds(120),
             is_unreachable: false,
             applied_at: None,
+            probes: ProbeRates::default(),
+            has_unready_pod: false,
         }
     }
 }
@@ -245,7 +253,12 @@ impl Service {
         for indicator in Indicator::ALL {
             if let Some(value) = indicator.value(row) {
                 let sample = sample(at, (value, requests), moment, context);
-                let observation = self.observation(indicator, sample, workload);
+                let mut observation = self.observation(indicator, sample, workload);
+                if indicator == Indicator::Errors
+                    && (!context.has_unready_pod || self.impact.errors.is_confirmed())
+                {
+                    observation.user_share = user_share(row, context.probes.into());
+                }
                 self.impact.track_mut(indicator).judge(&observation);
             }
         }
@@ -308,6 +321,7 @@ impl Service {
         Observation {
             sample,
             context,
+            user_share: 1.0,
             latency_ratio: workload.thresholds.latency.into(),
             expected: match indicator {
                 Indicator::Errors => seasonal(Metric::Errors).and_then(|errors| {

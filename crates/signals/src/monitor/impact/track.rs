@@ -65,6 +65,8 @@ impl Sample {
 pub(super) struct Observation<'a> {
     pub(super) sample: Sample,
     pub(super) context: &'a ImpactContext,
+    /// The share of the requests that users have sent. Probes dilute a failure, so the floor shrinks with it.
+    pub(super) user_share: f64,
     /// The playbook's threshold for latency, as a multiple of the baseline.
     pub(super) latency_ratio: f64,
     /// The value that the season, the load or earlier warm-ups expect.
@@ -75,6 +77,13 @@ pub(super) struct Observation<'a> {
     pub(super) has_incident: bool,
     /// The time of a rollout whose pods may still warm up.
     pub(super) warming_up_since: Option<Timestamp>,
+}
+
+impl Observation<'_> {
+    /// The least harm that matters.
+    fn floor(&self, indicator: Indicator, usual: f64) -> f64 {
+        self.user_share * indicator.floor(usual, self.latency_ratio)
+    }
 }
 
 /// One indicator of one workload.
@@ -260,10 +269,7 @@ impl Track {
         let (indicator, Sample { at, value, .. }) = (self.indicator, seen.sample);
         let before = self.usual(seen)?;
         let usual = self.or_expected(before, seen);
-        let (harm, floor) = (
-            indicator.harm(value, usual),
-            indicator.floor(usual, seen.latency_ratio),
-        );
+        let (harm, floor) = (indicator.harm(value, usual), seen.floor(indicator, usual));
         // A quiet service gets no request for minutes by chance.
         let is_quiet = indicator == Indicator::LostTraffic
             && usual * f64::from(seen.sample.window_s) < WATCHED_REQUESTS_MIN;
@@ -306,8 +312,7 @@ impl Track {
         let (indicator, context, Sample { at, value, .. }) =
             (self.indicator, seen.context, seen.sample);
         let usual = self.or_expected(episode.before, seen);
-        let is_large =
-            self.reach(usual, seen) >= HYSTERESIS * indicator.floor(usual, seen.latency_ratio);
+        let is_large = self.reach(usual, seen) >= HYSTERESIS * seen.floor(indicator, usual);
         // One good sample of a few requests is no end.
         if !is_large && episode.stage() != ImpactStage::Confirmed {
             return None;

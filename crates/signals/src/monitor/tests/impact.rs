@@ -6,6 +6,7 @@ use ImpactStage::{Beginning, Confirmed, Ending, Lasting};
 use regraft_model::Ratio;
 use regraft_model::impact::{Contrast, Impact, ImpactKind, ImpactStage};
 use regraft_model::measure::SCRAPES;
+use regraft_model::probes::ProbeRates;
 use std::ops::Range;
 
 const HOUR_S: i64 = 3600;
@@ -133,6 +134,7 @@ impl Shop {
                     },
                 ),
                 (Metric::Pods, 2.0),
+                (Metric::RequestsWithoutPath, requests - errors),
             ];
             let exists = |(metric, value): &(Metric, f64)| {
                 !self.missing.contains(metric) && (*metric != Metric::Errors || *value > 0.0)
@@ -669,4 +671,32 @@ fn new_pods_get_time_to_warm_up() {
     shop.controllers = vec![(NEW, true)];
     assert!(!shop.with(0, 300, SLOW).confirms(1200));
     assert!(shop.with(0, HOUR_S, SLOW).confirms(720));
+}
+
+/// Probes explain 48 of its 50 requests a second.
+fn probed(usual: Second) -> Shop {
+    let mut shop = Shop::young(usual);
+    shop.workload.impact.probes = ProbeRates {
+        usual_per_hour: 48 * 3600,
+        ..ProbeRates::default()
+    };
+    shop
+}
+
+#[test]
+fn probes_do_not_dilute_the_errors_of_users() {
+    let fault = failing(0.02);
+    assert!(!Shop::young(WELL).with(0, HOUR_S, fault).confirms(600));
+    let mut shop = probed(WELL).with(0, 600, fault);
+    assert!(shop.confirms(600));
+    shop.run(600);
+    assert_eq!(shop.report().impacts, []);
+}
+
+#[test]
+fn neither_steady_errors_nor_those_of_starting_pods_grow_by_subtracting_probes() {
+    assert_eq!(probed(failing(0.02)).run(HOUR_S), []);
+    let mut shop = probed(WELL).with(0, HOUR_S, failing(0.02));
+    shop.workload.impact.has_unready_pod = true;
+    assert_eq!(shop.run(600), []);
 }
