@@ -241,6 +241,9 @@ pub(crate) fn explanation(release: &Release) -> String {
             None => "the requests to the services that call it succeeded".to_owned(),
         },
         (_, ReleaseVerdict::TooLittleTraffic) => match busiest.requests {
+            Some(requests) if requests >= Figures::MIN_REQUESTS => format!(
+                "the release stayed healthy, but its metrics do not show that it served these {requests} requests itself; see `regraft doctor`"
+            ),
             Some(requests) => format!(
                 "the release stayed healthy, but had too little traffic to tell whether it is good (requests: {requests})"
             ),

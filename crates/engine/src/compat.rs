@@ -128,6 +128,11 @@ pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
             (change.is_untraced, change.images) = Default::default();
         }
     }
+    if !state.supports(Feature::Users) {
+        for route in &mut status.traffic.routes {
+            (route.hosts, route.dropped_hosts, route.is_canary) = Default::default();
+        }
+    }
     if !state.supports(Feature::Serving) {
         (status.holdups, status.was_well, status.held_by) = Default::default();
         for finding in &mut status.findings {

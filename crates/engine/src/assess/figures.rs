@@ -9,23 +9,10 @@ use regraft_model::{Object, ObjectKey, Timestamp};
 
 /// The figures from `since` up to the target's time. Counts cover all of that, and rates its last minutes.
 pub(super) fn figures(target: Target<'_>, key: &ObjectKey, since: Timestamp) -> Figures {
-    let period = since..Timestamp(target.now.0 + 1);
     // The newest rates may be a moment younger than the arrival of a release.
     let fresh = since..target.now.plus(target.interval());
     let value = |metric| target.measured?.monitor.value(key, metric, &fresh);
-    let answers = target
-        .measured
-        .and_then(|measured| measured.counters.answers(key, &period))
-        .or_else(|| {
-            let (rate, seconds) = (
-                value(Metric::Requests)?,
-                target.now.millis_since(since) as f64 / 1000.0,
-            );
-            Some((
-                rate * seconds,
-                (rate - value(Metric::Errors).unwrap_or_default()) * seconds,
-            ))
-        });
+    let answers = super::users::answers(target, key, since);
     let per_request =
         |all: Option<f64>| Some(all? / value(Metric::Requests).filter(|rate| *rate > 0.0)?);
     let (micros, kib) = (

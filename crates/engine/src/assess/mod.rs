@@ -22,6 +22,7 @@ mod traffic;
 pub(crate) mod tree;
 mod trouble;
 mod unsettled;
+mod users;
 mod verified;
 
 pub use objects::ObjectHealth;

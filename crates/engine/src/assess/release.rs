@@ -14,8 +14,7 @@ use std::collections::BTreeSet;
 
 /// The figures before a release cover this time.
 const BEFORE: Seconds = Seconds(600);
-/// So many successes show, with 95 % confidence, that less than a tenth of the requests fail.
-const MIN_REQUESTS: u64 = 30;
+const MIN_REQUESTS: u64 = Figures::MIN_REQUESTS;
 /// Most workloads with figures, and most objects that a release names.
 const MAX_WORKLOADS: usize = 3;
 const MAX_OBJECTS: usize = 8;
@@ -268,6 +267,7 @@ fn verdict(target: Target<'_>, release: &Release, evidence: Option<VerifiedBy>) 
     let has_callers = || release.figures.is_empty() || release.figures.iter().any(is_reached);
     if evidence == Some(VerifiedBy::Requests)
         && requests.map_or_else(has_callers, |requests| requests >= MIN_REQUESTS)
+        && !super::users::include_other_cluster(target)
     {
         ReleaseVerdict::Good
     } else {

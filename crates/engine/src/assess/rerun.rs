@@ -206,6 +206,7 @@ impl<'a> Rerun<'a> {
                         .any(|impact| impact.kind == ImpactKind::Errors),
                     blamed: None,
                     shares_address: shared.contains(workload),
+                    probes: Default::default(),
                 };
                 workloads.insert(workload, context);
             }

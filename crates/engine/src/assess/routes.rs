@@ -1,10 +1,14 @@
 //! The routes of a target, as a part of the service graph.
 
 use super::changes::are_recorded;
-use crate::Target;
+use crate::{Feature, Target};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Route, Traffic};
 use regraft_render::route_of;
+use std::collections::BTreeSet;
+
+/// Most hosts that a route remembers having served: routes are replicated, and one such host is evidence enough.
+const MAX_DROPPED_HOSTS: usize = 8;
 
 /// A changed route keeps what it led to before: the change may be what turned it away.
 pub(super) fn routes(
@@ -13,8 +17,13 @@ pub(super) fn routes(
     status: &TargetStatus,
 ) -> Vec<Route> {
     let known = &before.traffic.routes;
-    let is_steady =
-        !known.is_empty() && status.verified == status.applied && before.traffic.changes.is_empty();
+    // The report of an older release has no hosts, and the next change must find them there.
+    let lacks_hosts =
+        target.state.supports(Feature::Users) && known.iter().any(|route| route.hosts.is_empty());
+    let is_steady = !known.is_empty()
+        && !lacks_hosts
+        && status.verified == status.applied
+        && before.traffic.changes.is_empty();
     let Some(rendered) = target.rendered().filter(|_| !is_steady) else {
         return known.clone();
     };
@@ -40,6 +49,22 @@ pub(super) fn routes(
     with_earlier(routes, known.iter().filter(is_changed))
 }
 
+/// Whether a canary Ingress divides the requests of these Services' host, so that its weight may explain their loss.
+pub(super) fn has_canary<'a>(
+    statuses: impl Iterator<Item = &'a TargetStatus>,
+    addresses: &BTreeSet<String>,
+) -> bool {
+    let routes = Vec::from_iter(statuses.flat_map(|status| &status.traffic.routes));
+    let mut own = routes.iter().filter(|route| {
+        let mut backends = route.backends.values().flatten();
+        backends.any(|service| addresses.contains(service))
+    });
+    own.any(|route| {
+        let mut others = routes.iter();
+        others.any(|other| other.is_canary && !other.hosts.is_disjoint(&route.hosts))
+    })
+}
+
 /// Adds what the `changed` routes led to before.
 pub(super) fn with_earlier<'a>(
     mut routes: Vec<Route>,
@@ -51,6 +76,9 @@ pub(super) fn with_earlier<'a>(
             continue;
         };
         new.uses.extend(old.uses.iter().cloned());
+        let earlier = old.hosts.iter().chain(&old.dropped_hosts);
+        let dropped = earlier.filter(|host| !new.serves(host));
+        new.dropped_hosts = dropped.take(MAX_DROPPED_HOSTS).cloned().collect();
         for (rule, services) in &old.backends {
             let now = new
                 .backends
@@ -66,4 +94,48 @@ pub(super) fn with_earlier<'a>(
     }
     routes.truncate(Traffic::MAX_ROUTES);
     routes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::Object;
+    use serde_json::json;
+
+    #[test]
+    fn a_canary_may_take_or_return_the_requests_of_its_host_only() {
+        let ingress = |service: &str, host: &str, is_canary: bool| {
+            let annotations = json!({"nginx.ingress.kubernetes.io/canary": is_canary.to_string()});
+            let paths = json!([{"backend": {"service": {"name": service}}}]);
+            route_of(&Object(json!({"kind": "Ingress",
+                "metadata": {"name": service, "namespace": "shop", "annotations": annotations},
+                "spec": {"rules": [{"host": host, "http": {"paths": paths}}]}})))
+        };
+        let mut status = TargetStatus::default();
+        status.traffic.routes = vec![
+            ingress("web", "shop.test", false),
+            ingress("next", "shop.test", true),
+            ingress("blog", "blog.test", false),
+        ];
+        let shares = ["shop/web", "shop/next", "shop/blog"]
+            .map(|name| has_canary([&status].into_iter(), &[name.to_owned()].into()));
+        assert_eq!(shares, [true, true, false]);
+    }
+
+    #[test]
+    fn a_changed_route_remembers_a_host_until_it_serves_it_again() {
+        let route = |host: &str| Route {
+            hosts: [host.to_owned()].into(),
+            ..Route::default()
+        };
+        let mut routes = vec![route("shop.test")];
+        for (host, dropped) in [
+            ("sohp.test", &["shop.test"][..]),
+            ("sohp.test", &["shop.test"][..]),
+            ("*.test", &[][..]),
+        ] {
+            routes = with_earlier(vec![route(host)], routes.iter());
+            assert_eq!(Vec::from_iter(routes[0].dropped_hosts.clone()), dropped);
+        }
+    }
 }

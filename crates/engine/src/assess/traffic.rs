@@ -4,7 +4,7 @@
 //! callees until a commit changes it, so a deleted Service stays in the graph.
 
 use super::changes::are_recorded;
-use super::{alerts, calls, regression, requests};
+use super::{alerts, calls, regression, requests, users};
 use crate::cache::clue_scene;
 use crate::metrics::workloads;
 use crate::{ObservedCluster, Rendered, Target};
@@ -23,6 +23,7 @@ const SOURCES: &[Source] = &[
     requests::observe,
     regression::observe,
     requests::observe_counts,
+    users::observe,
     alerts::observe,
     calls::observe,
 ];
@@ -179,8 +180,10 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     }
     super::error_lines::observe(target, service);
     service.impact.take_if(|impact| {
+        let statuses = || target.state.statuses_in(&target.key.cluster);
         impact.kind == ImpactKind::LostTraffic
-            && super::backends::is_drained(target, &service.workload)
+            && (super::backends::is_drained(target, &service.workload)
+                || super::routes::has_canary(statuses(), &service.addresses))
     });
     let Some((impact, application)) = service.impact.as_mut().zip(target.application()) else {
         return;

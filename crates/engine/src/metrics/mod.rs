@@ -32,7 +32,7 @@ pub(crate) use backends::Backends;
 pub(crate) use focus::top_suspects;
 pub(crate) use nearby::Nearby;
 pub(crate) use parts::name_after_workloads;
-pub(crate) use replicas::{workloads, workloads_of};
+pub(crate) use replicas::{probe_rates, workloads, workloads_of};
 pub(crate) use services::services;
 pub(crate) use signals::{reportable_signals, signals};
 pub(crate) use thrash::thrashing;
@@ -59,6 +59,8 @@ pub(crate) struct Measured {
     pub(crate) nearby: Nearby,
     /// The names in traces at the last reading of rates. Counts come too often to search the manifests again.
     pub(crate) aliases: Backends,
+    /// Whether the source measures services without their namespace, as Datadog does.
+    pub(crate) lacks_namespaces: bool,
     /// The workloads and Services that measured requests pass through.
     pub(crate) reached: BTreeSet<String>,
     /// The Services that a caller or a route names.

@@ -6,6 +6,7 @@ use crate::experiments::experiments;
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_diff::scale_targets;
 use regraft_model::plan::{Bound, Purpose, Scale, replicas_of};
+use regraft_model::probes::ProbeRates;
 use regraft_model::workload::{Owns, Pods};
 use regraft_model::{Application, Incident, Object, ObjectKey, Seconds, SignalClass, Timestamp};
 use regraft_remedy::{Raised, is_unwanted, most, raised, unwanted_since};
@@ -95,7 +96,25 @@ fn impact_context(target: Target<'_>, application: &Application, key: &ObjectKey
         confirm_for: application.policy.confirm_for,
         is_unreachable: service.is_some_and(|service| service.is_unreachable),
         applied_at: status.and_then(|status| Some(status.applied.as_ref()?.at)),
+        probes: probe_rates(target, key),
+        has_unready_pod: target
+            .observed
+            .is_some_and(|observed| !observed.census.has_only_ready_pods(key)),
     }
+}
+
+/// The requests that the present pods of a workload get without any user.
+pub(crate) fn probe_rates(target: Target<'_>, key: &ObjectKey) -> ProbeRates {
+    let rates = target.observed.and_then(|observed| {
+        let workload = observed.live.get(key)?;
+        let pods = observed.view_of(workload).pods;
+        let running = pods
+            .iter()
+            .filter(|pod| pod.text("/status/phase") == "Running");
+        let count = running.count() as u64;
+        Some(ProbeRates::new(workload, count, target.interval()))
+    });
+    rates.unwrap_or_default()
 }
 
 /// A workload whose autoscaler decides how many pods it has.

@@ -120,6 +120,7 @@ impl Engine {
         }
         if let Some(measured) = self.metrics.measured.get_mut(cluster) {
             measured.aliases = backends.aliases();
+            measured.lacks_namespaces |= series.iter().any(|one| one.namespace.is_empty());
         }
         backends.add_reported(&Vec::from_iter(self.state.statuses_in(cluster)));
         backends.rename(series);
@@ -164,6 +165,10 @@ impl Engine {
                     releases: measured.nearby.changes(&service.workload.namespace),
                     blamed: blamed.get(&service.workload).copied(),
                     shares_address: shared.contains(&service.workload),
+                    probes: measured
+                        .monitor
+                        .probes(&service.workload, &(now..Timestamp(now.0 + 1)))
+                        .unwrap_or_default(),
                     is_failing: service
                         .impact
                         .as_ref()

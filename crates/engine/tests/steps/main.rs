@@ -36,6 +36,7 @@ mod nodes;
 mod operations;
 mod order;
 mod outages;
+mod probes;
 mod proposals;
 mod reads;
 mod releases;

@@ -170,13 +170,18 @@ impl Outage {
             .failing()
             .all(|failing| failing.impact.kind == ImpactKind::Latency);
         let is_silent_callee = odds.has(AtCallee) || odds.has(AtDependency);
+        // Clients do not all move to a new host in the second in which the old one ends.
+        let strands_users = odds.has(DropsHost) && odds.has(Coincides);
         let doubts = [
             (
                 HiddenOnset,
                 is_silent_callee && suspect.has_slow_restart_at_onset(),
             ),
             (OneOfMany, self.is_one_of_many),
-            (MayMoveTraffic, impact.kind == ImpactKind::LostTraffic),
+            (
+                MayMoveTraffic,
+                impact.kind == ImpactKind::LostTraffic && !strands_users,
+            ),
             (MayPauseWork, impact.kind == ImpactKind::StalledWork),
             (MayRetire, is_removal && self.victims.is_empty()),
             (MayBeHarmless, impact.is_uncertain),

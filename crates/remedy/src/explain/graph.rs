@@ -164,7 +164,7 @@ impl<'a> Graph<'a> {
     /// The workloads and Services that measured requests pass through.
     #[must_use]
     pub fn reached_by_requests(&self) -> BTreeSet<String> {
-        let mut open = Vec::from_iter(self.nodes.iter().filter(|(_, node)| node.is_measured()));
+        let mut open = Vec::from_iter(self.nodes.iter().filter(|(_, node)| node.has_users()));
         let (mut workloads, mut addresses) = (BTreeSet::new(), BTreeSet::new());
         while let Some((name, node)) = open.pop() {
             if workloads.insert(name) {
@@ -279,6 +279,18 @@ impl<'a> Graph<'a> {
         backends
             .flat_map(|name| self.resolve(name))
             .any(|workload| workload == service)
+    }
+
+    /// A host that a route has just stopped serving, and that no other route of the cluster has taken over.
+    pub(super) fn lost_host(&self, object: &ObjectKey) -> Option<&str> {
+        let routes = || {
+            self.statuses
+                .iter()
+                .flat_map(|status| &status.traffic.routes)
+        };
+        let route = routes().find(|route| route.object == *object)?;
+        let mut dropped = route.dropped_hosts.iter().map(String::as_str);
+        dropped.find(|host| !routes().any(|other| other.serves(host)))
     }
 
     /// The services that one calls, with the number of hops. The walk passes only through the nodes that `passes`.
@@ -460,6 +472,11 @@ impl Node<'_> {
 
     fn is_measured(&self) -> bool {
         self.service.watched.contains(&ImpactKind::Errors)
+    }
+
+    /// Whether its measured requests say anything about its callees. Probes do not.
+    fn has_users(&self) -> bool {
+        self.is_measured() && !self.service.is_idle
     }
 
     /// A regression is a trouble too, but leaves its target well.

@@ -8,8 +8,11 @@ use super::odds::Odds;
 use regraft_model::Observation::{self, *};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Contrast, ImpactKind, ObjectChange, ServiceStatus};
-use regraft_model::{Cause, Clue, ObjectKey};
+use regraft_model::{Cause, Clue, ObjectKey, Ratio};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// From this share of lost requests on, what is left arrived before the loss began.
+const TOTAL_LOSS: Ratio = Ratio::percent(90);
 
 /// How a changed object is tied to a service.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -297,6 +300,13 @@ impl<'a> Path<'a> {
         }
         if tie == Tie::Route && impact.is_unrouted && self.outage.unhealthy.is_empty() {
             odds.add(ProxyRefuses);
+            // ingress-nginx does not count its 404s for an unknown host, so silence is all that shows of them.
+            if impact.kind == ImpactKind::LostTraffic
+                && impact.size >= TOTAL_LOSS
+                && let Some(host) = self.graph.lost_host(&change.object)
+            {
+                odds.add_about(DropsHost, host);
+            }
         }
         if impact.kind == ImpactKind::ErrorLines && self.graph.callers_succeed(&self.origin) {
             odds.add_about(NoRequestFails, &self.origin);

@@ -32,6 +32,7 @@ impl Fleet {
             object: key("traefik.io", "IngressRoute", "edge"),
             backends: [("rule".to_owned(), [format!("shop/{name}")].into())].into(),
             uses: ["edge/x".to_owned()].into(),
+            ..Route::default()
         });
         self
     }
@@ -358,4 +359,36 @@ fn a_page_for_the_answers_of_a_proxy_names_the_proxy_and_no_unrelated_commit() {
         outage.first_to_check(),
         "edge/traefik: most of these requests never reach shop/web"
     );
+}
+
+#[test]
+fn silence_after_a_changed_host_is_pushed_back_unless_another_route_serves_that_host() {
+    let ingress = key("networking.k8s.io", "Ingress", "shop");
+    for (lost, other_host, expected) in [
+        (100, "blog.test", "web: revert routes"),
+        (100, "*.test", "web: propose routes"),
+        (50, "blog.test", "web: propose routes"),
+    ] {
+        let mut fleet = Fleet::default()
+            .with("eu", "web")
+            .hit("eu", "web", ImpactKind::LostTraffic, ONSET)
+            .changed("eu", "routes", ingress.clone(), -2);
+        let impact = fleet.service("eu", "web").impact.as_mut().unwrap();
+        (impact.not_before, impact.is_unrouted) = (Some(at(-10)), true);
+        impact.size = Ratio::percent(lost);
+        let changed = Route {
+            object: ingress.clone(),
+            backends: [("rule".to_owned(), ["shop/web".to_owned()].into())].into(),
+            hosts: ["sohp.test".to_owned()].into(),
+            dropped_hosts: ["shop.test".to_owned()].into(),
+            ..Route::default()
+        };
+        let other = Route {
+            object: key("networking.k8s.io", "Ingress", "blog"),
+            hosts: [other_host.to_owned()].into(),
+            ..Route::default()
+        };
+        fleet.status("eu", "routes").traffic.routes = vec![changed, other];
+        fleet.check(&[expected]);
+    }
 }
