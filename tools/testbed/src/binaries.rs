@@ -19,6 +19,12 @@ pub enum Binary {
     Prometheus,
     /// What writes a history for it.
     Promtool,
+    /// The next major version of that server.
+    Prometheus3,
+    /// Another store of metrics.
+    VictoriaMetrics,
+    /// The folder with a Spring Boot program and its jars.
+    Spring,
     /// The server that takes alerts and silences.
     Alertmanager,
     /// The agent of a real node.
@@ -77,6 +83,9 @@ impl Binary {
             Self::Sshd => ("sshd", "REGRAFT_SSHD"),
             Self::Prometheus => ("prometheus", "REGRAFT_PROMETHEUS"),
             Self::Promtool => ("promtool", "REGRAFT_PROMTOOL"),
+            Self::Prometheus3 => ("Prometheus 3", "REGRAFT_PROMETHEUS_3"),
+            Self::VictoriaMetrics => ("victoria-metrics", "REGRAFT_VICTORIAMETRICS"),
+            Self::Spring => ("the Spring Boot program", "REGRAFT_SPRING"),
             Self::Alertmanager => ("alertmanager", "REGRAFT_ALERTMANAGER"),
             Self::Kubelet => ("kubelet", "REGRAFT_KUBELET"),
             Self::Containerd => ("containerd", "REGRAFT_CONTAINERD"),

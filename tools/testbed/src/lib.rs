@@ -60,6 +60,8 @@ mod ports;
 mod process;
 mod prometheus;
 pub mod realnode;
+mod spring;
+mod victoriametrics;
 pub mod wait;
 mod webhook;
 
@@ -95,4 +97,6 @@ pub use ports::Port;
 pub use process::{Process, Program, Signal, Usage};
 pub use prometheus::Prometheus;
 pub use realnode::RealCluster;
+pub use spring::SpringBoot;
+pub use victoriametrics::VictoriaMetrics;
 pub use webhook::Webhook;

@@ -76,13 +76,36 @@ impl Prometheus {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_configured(dir: &Path, configuration: &str) -> Result<Self, Error> {
-        let binary = Binary::Prometheus.path()?;
+        Self::launch(Program::new(Binary::Prometheus.path()?), dir, configuration)
+    }
+
+    /// Starts a Prometheus 3 that also takes OTLP. `samples` are its history, in the text format of OpenMetrics.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_version_3(
+        dir: &Path,
+        configuration: &str,
+        samples: Option<&str>,
+    ) -> Result<Self, Error> {
+        if let Some(samples) = samples {
+            remember(samples, dir)?;
+        }
+        let program = Program::new(Binary::Prometheus3.path()?);
+        Self::launch(
+            program.args(["--web.enable-otlp-receiver"]),
+            dir,
+            configuration,
+        )
+    }
+
+    fn launch(program: Program, dir: &Path, configuration: &str) -> Result<Self, Error> {
         let data = dir.join("data");
         std::fs::create_dir_all(&data).map_err(Error::file("create", &data))?;
         let config = dir.join("prometheus.json");
         std::fs::write(&config, configuration).map_err(Error::file("write", &config))?;
         let port = Port::reserve()?;
-        let program = Program::new(binary).args([
+        let program = program.args([
             format!("--config.file={}", config.display()),
             format!("--storage.tsdb.path={}", data.display()),
             "--storage.tsdb.retention.time=60d".to_owned(),

@@ -23,6 +23,24 @@ pub(super) const DEX: Counterpart = Counterpart {
     manifests: &[],
 };
 
+pub(super) const PROMETHEUS_3: Counterpart = Counterpart {
+    name: "prometheus-3",
+    title: "Prometheus 3",
+    usual_time: Duration::from_secs(3 * 60),
+    variable: "REGRAFT_PROMETHEUS_3",
+    program: "prometheus",
+    manifests: &[],
+};
+
+pub(super) const VICTORIAMETRICS: Counterpart = Counterpart {
+    name: "victoriametrics",
+    title: "VictoriaMetrics",
+    usual_time: Duration::from_secs(60),
+    variable: "REGRAFT_VICTORIAMETRICS",
+    program: "victoria-metrics",
+    manifests: &[],
+};
+
 pub(super) const DELIVERY: Counterpart = Counterpart {
     name: "delivery",
     title: "Argo Rollouts and Flagger",
@@ -102,7 +120,8 @@ impl Counterpart {
         cache::fresh(&temporary)?;
         let mut compiler = go::go(module);
         compiler
-            .args(["build", "-mod=readonly"])
+            // The tag leaves the SDKs of all clouds out of Prometheus, a third of its packages. No other program knows it.
+            .args(["build", "-mod=readonly", "-tags=remove_all_sd"])
             .args(FLAGS)
             .arg("-o")
             .arg(&temporary)

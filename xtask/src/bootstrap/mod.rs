@@ -30,6 +30,7 @@ mod receivers;
 pub(crate) mod released;
 mod rocksdb;
 mod sops;
+mod spring;
 mod sshd;
 pub(crate) mod tools;
 mod unpack;

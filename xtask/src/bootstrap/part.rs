@@ -7,7 +7,7 @@ use clap::ValueEnum;
 
 use super::{
     Deployer, Prepared, alertmanager, builder, controlplane, counterparts, dashboard, gitea, helm,
-    node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, sshd,
+    node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, spring, sshd,
 };
 use crate::workspace::Workspace;
 
@@ -35,6 +35,12 @@ pub(crate) enum Part {
     /// Only if an earlier run has built it.
     Flux,
     Dex,
+    #[value(name = "prometheus-3")]
+    Prometheus3,
+    #[value(name = "victoriametrics")]
+    VictoriaMetrics,
+    /// A small Spring Boot program.
+    Spring,
     /// Argo Rollouts and Flagger.
     Delivery,
     Keda,
@@ -127,6 +133,9 @@ impl Part {
             Self::ArgoCd => Deployer::ArgoCd.find(workspace),
             Self::Flux => Deployer::Flux.find(workspace),
             Self::Dex => counterparts::DEX.build(workspace),
+            Self::Prometheus3 => counterparts::PROMETHEUS_3.build(workspace),
+            Self::VictoriaMetrics => counterparts::VICTORIAMETRICS.build(workspace),
+            Self::Spring => spring::build(workspace),
             Self::Delivery => counterparts::DELIVERY.build(workspace),
             Self::Keda => counterparts::KEDA.build(workspace),
             Self::Collector => counterparts::COLLECTOR.build(workspace),

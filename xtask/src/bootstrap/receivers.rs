@@ -45,19 +45,9 @@ fn broker(workspace: &Workspace) -> Result<PathBuf> {
     if jar.exists() {
         return Ok(jar);
     }
-    if run::captured(Command::new("mvn").arg("--version")).is_err() {
-        packages::install_missing(&["maven"])?;
-    }
     say::note(&format!("fetching Kafka {KAFKA_VERSION} with Maven"));
     let temporary = folder.with_file_name("new");
-    cache::fresh(&temporary)?;
-    cache::write(&temporary.join("pom.xml"), &project())?;
-    let mut fetch = Command::new("mvn");
-    fetch.args(["--batch-mode", "--quiet", "--strict-checksums", COPY]);
-    fetch.args(["-Dmaven.repo.local=repository", "-DoutputDirectory=jars"]);
-    run::captured(fetch.current_dir(&temporary))?;
-    let jars = temporary.join("jars");
-    check_sums(&jars, KAFKA_SUMS)?;
+    let jars = fetch_jars(&temporary, &project(), KAFKA_SUMS)?;
     let broker = jars.join(format!("kafka_2.13-{KAFKA_VERSION}.jar"));
     cache::remove(&folder)?;
     std::fs::rename(broker, jars.join("kafka.jar"))
@@ -65,6 +55,22 @@ fn broker(workspace: &Workspace) -> Result<PathBuf> {
         .with_context(|| format!("put {} in place", folder.display()))?;
     cache::remove(&temporary)?;
     Ok(jar)
+}
+
+/// Empties a folder, and fetches the pinned dependencies of a Maven project. Gives the folder below it that has them.
+pub(super) fn fetch_jars(folder: &Path, project: &str, sums: &str) -> Result<PathBuf> {
+    if run::captured(Command::new("mvn").arg("--version")).is_err() {
+        packages::install_missing(&["maven"])?;
+    }
+    cache::fresh(folder)?;
+    cache::write(&folder.join("pom.xml"), project)?;
+    let mut fetch = Command::new("mvn");
+    fetch.args(["--batch-mode", "--quiet", "--strict-checksums", COPY]);
+    fetch.args(["-Dmaven.repo.local=repository", "-DoutputDirectory=jars"]);
+    run::captured(fetch.current_dir(folder))?;
+    let jars = folder.join("jars");
+    check_sums(&jars, sums)?;
+    Ok(jars)
 }
 
 /// The folder must hold exactly the pinned files. Maven's own checksums come from the same server as its files.
@@ -76,7 +82,7 @@ fn check_sums(folder: &Path, pinned: &str) -> Result<()> {
     let sums = run::captured(sum.current_dir(folder).arg("--").args(names))?;
     if !sums.lines().eq(pinned.lines()) {
         bail!(
-            "Maven's files in {} differ from xtask/src/bootstrap/kafka.sha256; after a change of version, put these lines there:\n{sums}",
+            "Maven's files in {} differ from their .sha256 file in xtask/src/bootstrap; after a change of version, put these lines there:\n{sums}",
             folder.display()
         );
     }

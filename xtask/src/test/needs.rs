@@ -107,6 +107,21 @@ const PARTS: &[(Part, &[&str])] = &[
         ],
     ),
     (Part::Dex, &["node/people::web::dex"]),
+    (
+        Part::Prometheus3,
+        &[
+            "telemetry/real::replicas::each_scrape_counts_once_with_two_replicas_of_prometheus_3",
+            "telemetry/real::spring",
+        ],
+    ),
+    (
+        Part::VictoriaMetrics,
+        &[
+            "telemetry/real::spring::victoriametrics",
+            "telemetry/real::victoriametrics",
+        ],
+    ),
+    (Part::Spring, &["telemetry/real::spring"]),
     (Part::Kafka, &["notify/telling::servers"]),
     (
         Part::Mail,
@@ -257,6 +272,9 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "sim/planted",
     "sim/seeds::every_invariant_holds_in_fifty",
     "sim/seeds::nine_more",
+    "telemetry/real::replicas::each_scrape_counts_once_with_two_replicas_of_prometheus_3",
+    "telemetry/real::spring",
+    "telemetry/real::victoriametrics",
     "testbed/controlplane",
     "trial/bench",
 ];
