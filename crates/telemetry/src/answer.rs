@@ -6,6 +6,7 @@ use crate::query::{Gives, Query};
 use crate::source::Protocol;
 use regraft_model::Timestamp;
 use regraft_model::measure::{Call, Count, Counted, Gauge, Metric, SERVICE_PREFIX, Sample, Series};
+use regraft_model::probes::Requester;
 use serde::Deserialize;
 use serde::de::{Deserializer, SeqAccess, Visitor};
 use std::borrow::Cow;
@@ -42,9 +43,16 @@ impl Gathered {
         let mut found = Found::new();
         for row in matrix(place, body)?.result {
             if row.is_named() && row.may_be_in(namespaces) {
-                row.put(query.gives, &mut found);
+                row.put(query, &mut found);
             }
         }
+        // The parts of the requests come from the source of the requests.
+        found.retain(|(namespace, controller, metric), _| {
+            let requests = (namespace.clone(), controller.clone(), Metric::Requests);
+            let known = self.found.get(&requests);
+            !metric.is_part_of_requests()
+                || known.is_none_or(|(protocol, _)| protocol.complements(query.protocol))
+        });
         for (key, values) in found {
             let together: fn(f64, f64) -> f64 = if key.2 == Metric::Latency {
                 f64::max
@@ -133,8 +141,12 @@ pub(crate) fn calls(
     Ok(series)
 }
 
-/// The raw counts of each controller.
-pub(crate) fn counts(place: &str, body: &[u8]) -> Result<Vec<Series<Counted>>, Error> {
+/// The raw counts of each controller. `requester` gives the sender of the requests with a path.
+pub(crate) fn counts(
+    place: &str,
+    body: &[u8],
+    requester: impl Fn(&str) -> Requester,
+) -> Result<Vec<Series<Counted>>, Error> {
     let rows = matrix(place, body)?
         .result
         .into_iter()
@@ -146,6 +158,7 @@ pub(crate) fn counts(place: &str, body: &[u8]) -> Result<Vec<Series<Counted>>, E
         Some(Series {
             metric: Counted {
                 count,
+                requester: requester(&row.metric.path),
                 proxy: row.metric.proxy.into_owned(),
             },
             namespace: row.metric.namespace.into_owned(),
@@ -249,6 +262,8 @@ struct Labels<'a> {
     controller: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_outcome")]
     outcome: Cow<'a, str>,
+    #[serde(borrow, default, rename = "regraft_path")]
+    path: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_proxy")]
     proxy: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_callee")]
@@ -317,11 +332,12 @@ impl Row<'_> {
         self.is_in(namespaces) || (is_service && self.metric.namespace.is_empty())
     }
 
-    fn put(self, gives: Gives, found: &mut Found) {
+    fn put(self, query: &Query, found: &mut Found) {
         let Labels {
             namespace,
             controller,
             outcome,
+            path,
             ..
         } = self.metric;
         let values = self.values.0;
@@ -329,10 +345,20 @@ impl Row<'_> {
             let key = (namespace.to_string(), controller.to_string(), metric);
             merge(found.entry(key).or_default(), values, f64::add);
         };
-        match gives {
-            Gives::Metric(metric) => add(metric, &values),
-            Gives::Requests => {
+        match query.gives {
+            // A person's query may count probes too.
+            Gives::Metric(Metric::Requests) => {
                 add(Metric::Requests, &values);
+                add(Metric::RequestsWithoutPath, &values);
+            }
+            Gives::Metric(metric) => add(metric, &values),
+            Gives::Requests(sees) => {
+                add(Metric::Requests, &values);
+                let has_failed = !matches!(outcome.as_ref(), "" | "known");
+                let part = sees.requester_of_label(query.protocol, &path).metric();
+                if let Some(part) = part.filter(|_| !has_failed) {
+                    add(part, &values);
+                }
                 // Where no outcome is told, nobody knows whether there were errors.
                 if let Some(failure) = outcome.strip_prefix("known") {
                     let share = if failure.is_empty() { 0.0 } else { 1.0 };
@@ -391,6 +417,10 @@ impl<'de> Visitor<'de> for Pairs {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::source::Sees;
+
+    const OF_PROXY: Gives = Gives::Requests(Sees::Users);
+    const OF_PROGRAM: Gives = Gives::Requests(Sees::Probes(&[]));
 
     fn gather(answers: &[(Gives, &str)]) -> Result<Vec<String>, Error> {
         let mut gathered = Gathered::default();
@@ -438,7 +468,7 @@ mod tests {
             "shop/web-5d4f9 requests 60000:30 120500:42 180000:50",
             "shop/web-5d4f9 errors 60000:0 120500:2 180000:0",
         ];
-        assert_eq!(gather(&[(Gives::Requests, &rows)]).unwrap(), expected);
+        assert_eq!(gather(&[(OF_PROXY, &rows)]).unwrap(), expected);
     }
 
     #[test]
@@ -452,10 +482,40 @@ mod tests {
             matrix(&row("web", 1)),
             matrix(&[row("web", 2), row("db", 3)].join(",")),
         );
-        let found = gather(&[(Gives::Requests, &mesh), (Gives::Requests, &program)]);
+        let found = gather(&[(OF_PROXY, &mesh), (OF_PROXY, &program)]);
         assert_eq!(
             found.unwrap(),
             ["a/db requests 1000:3", "a/web requests 1000:1"]
+        );
+    }
+
+    #[test]
+    fn only_the_source_of_the_requests_says_which_of_them_are_probes() {
+        let row = |outcome: &str, path: &str, value: u8| {
+            format!(
+                r#"{{"metric":{{"namespace":"a","regraft_controller":"web","regraft_outcome":"{outcome}","regraft_path":"{path}"}},"values":[[1,"{value}"]]}}"#
+            )
+        };
+        let rows = [
+            row("known", "probe", 8),
+            row("known503", "probe", 1),
+            row("known", "/", 4),
+            row("known", "", 2),
+        ];
+        let (program, proxy) = (matrix(&rows.join(",")), matrix(&row("known", "", 5)));
+        assert_eq!(
+            gather(&[(OF_PROGRAM, &program)]).unwrap(),
+            [
+                "a/web requests 1000:15",
+                "a/web errors 1000:1",
+                "a/web probeRequests 1000:8",
+                "a/web requestsWithPath 1000:4",
+                "a/web requestsWithoutPath 1000:2",
+            ]
+        );
+        assert_eq!(
+            gather(&[(OF_PROXY, &proxy), (OF_PROGRAM, &program)]).unwrap(),
+            ["a/web requests 1000:5", "a/web errors 1000:0"]
         );
     }
 
@@ -475,16 +535,13 @@ mod tests {
         let victoria = r#"{"status":"success","isPartial":false,"data":{"resultType":"matrix","result":[]},"stats":{"seriesFetched":"0","executionTimeMsec":1}}"#;
         let prometheus = r#"{"status":"success","data":{"resultType":"matrix","result":[]},"warnings":["PromQL warning: a \"quoted\" one"],"infos":["b"]}"#;
         for body in [victoria, prometheus] {
-            assert_eq!(
-                gather(&[(Gives::Requests, body)]).unwrap(),
-                Vec::<String>::new()
-            );
+            assert_eq!(gather(&[(OF_PROXY, body)]).unwrap(), Vec::<String>::new());
         }
     }
 
     #[test]
     fn what_is_no_whole_answer_gives_nothing_but_an_error() {
-        let refused = |body: &str| gather(&[(Gives::Requests, body)]).unwrap_err().to_string();
+        let refused = |body: &str| gather(&[(OF_PROXY, body)]).unwrap_err().to_string();
         let partial = matrix("").replace("\"data\"", "\"isPartial\":true,\"data\"");
         let lost = matrix("").replace(
             "\"data\"",

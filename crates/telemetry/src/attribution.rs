@@ -6,6 +6,7 @@
 //! Guarantees: a relayed series never counts for the collector. It counts for nobody unless `target_info` names exactly one pod,
 //! or its service has the name of the workload that exposes it, as with a collector in a sidecar.
 
+use crate::ask::escaped;
 use crate::family::Family;
 use crate::source::{NAMESPACES, Naming};
 use regraft_model::Seconds;
@@ -29,6 +30,10 @@ const SERVICE_OF_JOB: &str = "(?:.*/)?(.+)";
 /// Finds the workload in a pod's name. The hash of a ReplicaSet has no vowels.
 const WORKLOAD_OF_POD: &str = "(.+?)(?:-[bcdfghjklmnpqrstvwxz2-9]{5,10})?-[a-z0-9]+";
 
+/// Most bytes, once escaped, of the namings in one query. With all that a query adds, its request line stays below the 8 KiB that
+/// proxies allow.
+const MAX_NAMINGS_BYTES: usize = 4800;
+
 /// The pods that a query is about.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Scope<'a> {
@@ -51,7 +56,7 @@ impl Scope<'_> {
         self.names.contains(metric)
     }
 
-    /// An expression for the series that name their workload themselves, then one for those that a collector relays. Their series
+    /// Expressions for the series that name their workload themselves, then one for those that a collector relays. Their series
     /// have [`NAMESPACE`], [`CONTROLLER`] and, if known, [`POD`]. `values` makes PromQL of a selector's matchers.
     pub(crate) fn attribute(
         &self,
@@ -73,7 +78,13 @@ impl Scope<'_> {
                     "{only}{namespace}=~\"{namespaces}\",{name}=~\"{pods}\""
                 ));
                 if relayed.is_some() && name != INFO_POD {
-                    own = format!("{own} unless on({TARGET})({})", self.relayed_targets());
+                    let targets = if name == "pod" {
+                        self.relayed_targets()
+                    } else {
+                        // Only `target_info` shows that a pod under other labels is a collector.
+                        format!("{TARGET_INFO}{{{labels}{INFO_POD}!=\"\"}}")
+                    };
+                    own = format!("{own} unless on({TARGET})({targets})");
                 }
                 Some(of_pod(&own, namespace, name))
             }
@@ -102,14 +113,13 @@ impl Scope<'_> {
                 Some(self.decode(&own, label, pattern))
             }
         });
-        let named = Vec::from_iter(named).join(" or ");
+        let named = packed(named);
         let joined = relayed.map(|relayed| {
             let (rates, owners) = (values(relayed), self.owners());
             let joined =
                 format!("{rates}*on({TARGET})group_left({INFO_NAMESPACE},{INFO_POD})({owners})");
             of_pod(&joined, INFO_NAMESPACE, INFO_POD)
         });
-        let named = Some(named).filter(|named| !named.is_empty());
         named.into_iter().chain(joined).collect()
     }
 
@@ -180,6 +190,21 @@ impl Scope<'_> {
         let own = label_replace(&own, INFO_NAMESPACE, "$1", "namespace", "(.+)");
         label_replace(&own, INFO_POD, "$1", "pod", "(.+)")
     }
+}
+
+/// Joins alternatives into as few expressions as fit into a request.
+fn packed(alternatives: impl Iterator<Item = String>) -> Vec<String> {
+    let mut all: Vec<String> = Vec::new();
+    for next in alternatives {
+        match all.last_mut() {
+            Some(last) if escaped(last).len() + escaped(&next).len() <= MAX_NAMINGS_BYTES => {
+                last.push_str(" or ");
+                last.push_str(&next);
+            }
+            _ => all.push(next),
+        }
+    }
+    all
 }
 
 /// Labels series with the pod that two of their labels name, and with its controller.

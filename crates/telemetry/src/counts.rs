@@ -1,14 +1,18 @@
 //! Reads the raw increases of request counters, and the lengths of queues.
 //!
-//! Guarantees: a counter that appears with its first error counts that error. A moment without a scrape has no value.
+//! Guarantees: a counter that appears with its first error counts that error. A moment without a scrape has no value. Counts
+//! that continue those of the last reading come from the same replica of the store.
 
 use crate::attribution::{CONTROLLER, NAMESPACE, Scope, label_replace, of_pod};
 use crate::family::{Family, REPLICA_LABELS, increase};
 use crate::prometheus::{Prometheus, range_path};
 use crate::query::{self, OUTCOME, without_duplicates};
+use crate::replicas::{LastAnswers, Question};
+use crate::requesters::PATH;
 use crate::source::{OwnAnswers, PROXIES, Protocol, QUEUES};
 use crate::{Error, Range, answer};
 use regraft_model::measure::{Count, Counted, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};
+use regraft_model::probes::Requester;
 use regraft_model::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +24,8 @@ const HISTORY_INTERVALS: i64 = 30;
 const MAX_OTHERS: usize = 256;
 /// A query for counts repeats its namespaces three times as often as one for rates.
 const MAX_NAMESPACES_BYTES: usize = 192;
+/// Most requests for one query until the same replica answers. With two, all of them miss it once in 256 times.
+const MAX_ATTEMPTS: usize = 8;
 /// The 4xx that a crawler seldom gets, unlike 404 and 410. A proxy gives 499 if its client stops waiting.
 const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5][0-9]|499";
 /// RQ reports the jobs of each status under one name.
@@ -33,6 +39,18 @@ pub struct CountReader {
     read_at: Timestamp,
     /// When each namespace was read.
     others: BTreeMap<String, Timestamp>,
+    last: LastAnswers,
+}
+
+/// One reading of some namespaces.
+pub(crate) struct Reading<'a> {
+    service: &'a Prometheus,
+    range: Range,
+    last: &'a mut LastAnswers,
+    /// Whether its counts are to be joined to those of the last reading.
+    continues: bool,
+    /// Whether they cannot be, because the replica of the last reading no longer answers.
+    has_lost_replica: bool,
 }
 
 impl CountReader {
@@ -76,15 +94,24 @@ impl CountReader {
             due.first()
                 .map(|(oldest, _)| (names, range(*oldest, interval))),
         );
-        let mut all = Vec::new();
-        for (namespaces, range) in wanted
+        self.last.forget_until(Timestamp(oldest));
+        let (metrics, mut all) = (service.known_names(), Vec::new());
+        for (namespaces, due) in wanted
             .into_iter()
             .filter(|(namespaces, _)| !namespaces.is_empty())
         {
+            let mut reading = Reading {
+                continues: true,
+                ..Reading::new(service, due, &mut self.last)
+            };
+            let mut series = reading.counts(&metrics, &namespaces).await?;
+            if reading.has_lost_replica {
+                (reading.range, reading.continues) = (range(Timestamp(oldest), due.step), false);
+                series = reading.counts(&metrics, &namespaces).await?;
+            }
+            let range = reading.range;
             all.push(Counts {
-                series: service
-                    .counts(&service.known_names(), &namespaces, range)
-                    .await?,
+                series,
                 namespaces,
                 after: Timestamp(range.start.0 - range.step.as_millis()),
                 until: range.end,
@@ -98,29 +125,44 @@ impl CountReader {
     }
 }
 
-impl Prometheus {
+impl<'a> Reading<'a> {
+    /// A reading that any replica may answer.
+    pub(crate) fn new(service: &'a Prometheus, range: Range, last: &'a mut LastAnswers) -> Self {
+        Self {
+            service,
+            range,
+            last,
+            continues: false,
+            has_lost_replica: false,
+        }
+    }
+
     pub(crate) async fn counts(
-        &self,
+        &mut self,
         names: &BTreeSet<String>,
         namespaces: &BTreeSet<String>,
-        range: Range,
     ) -> Result<Vec<Series<Counted>>, Error> {
+        let (service, range) = (self.service, self.range);
         let scope = |namespaces| Scope {
             counts_raw: true,
-            ..self.scope(names, namespaces, range)
+            ..service.scope(names, namespaces, range)
         };
 
         let mut all = Vec::new();
         // A person's own queries say what a failed request is.
-        let families = Family::of_servers(names).filter(|_| !self.has_own_requests());
+        let families = Family::of_servers(names).filter(|_| !service.has_own_requests());
         let families = Vec::from_iter(families);
         let groups = query::groups_within(namespaces, MAX_NAMESPACES_BYTES);
         let mut counted: BTreeMap<(String, String), Protocol> = BTreeMap::new();
         for group in &groups {
             for family in &families {
-                for query in answers(family, &scope(group)) {
-                    let (mut found, protocol) =
-                        (self.counted(&query, range).await?, family.source.protocol);
+                let (sees, protocol) = (family.source.sees, family.source.protocol);
+                for (index, query) in answers(family, &scope(group)).into_iter().enumerate() {
+                    let name = format!("{} {index}", family.requests);
+                    let requester = move |path: &str| sees.requester_of_label(protocol, path);
+                    let mut found = self
+                        .increases((name.as_str(), group.as_str()), &query, requester)
+                        .await?;
                     let key = |series: &Series<Counted>| {
                         (series.namespace.clone(), series.controller.clone())
                     };
@@ -138,21 +180,67 @@ impl Prometheus {
                 }
             }
             for query in queues(&scope(group)) {
-                all.extend(self.counted(&query, range).await?);
+                // A length is no increase, so any replica may give it.
+                all.extend(self.ask(&query, by_users).await?);
             }
         }
         for proxy in PROXIES
             .iter()
             .filter(|proxy| names.contains(proxy.heartbeat))
         {
-            all.extend(self.counted(&own_answers(proxy, &scope("")), range).await?);
+            let query = own_answers(proxy, &scope(""));
+            all.extend(
+                self.increases((proxy.heartbeat, ""), &query, by_users)
+                    .await?,
+            );
         }
         Ok(all)
     }
 
-    async fn counted(&self, query: &str, range: Range) -> Result<Vec<Series<Counted>>, Error> {
-        answer::counts(&self.place, &self.get(range_path(query, range)).await?)
+    /// Asks until the replica of the last reading answers.
+    async fn increases(
+        &mut self,
+        (name, namespaces): (&str, &str),
+        query: &str,
+        requester: impl Fn(&str) -> Requester + Copy,
+    ) -> Result<Vec<Series<Counted>>, Error> {
+        let question = Question {
+            name,
+            namespaces,
+            range: self.range,
+        };
+        let mut answer = self.ask(query, requester).await?;
+        let mut attempts = 1;
+        while self.continues
+            && !self.has_lost_replica
+            && !self.last.are_repeated_by(question, &answer)
+        {
+            if attempts == MAX_ATTEMPTS {
+                self.has_lost_replica = true;
+            } else {
+                answer = self.ask(query, requester).await?;
+                attempts += 1;
+            }
+        }
+        // If this reading fails after all, the next one must still notice the other replica.
+        if !(self.continues && self.has_lost_replica) {
+            self.last.remember(question, &answer);
+        }
+        Ok(answer)
     }
+
+    async fn ask(
+        &self,
+        query: &str,
+        requester: impl Fn(&str) -> Requester,
+    ) -> Result<Vec<Series<Counted>>, Error> {
+        let body = self.service.get(range_path(query, self.range)).await?;
+        answer::counts(&self.service.place, &body, requester)
+    }
+}
+
+fn by_users(_path: &str) -> Requester {
+    Requester::User
 }
 
 fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
@@ -180,12 +268,12 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
             counts = label_replace(&by_pod, PROXY, "$1", PROXY, "(.+/.+)-[^-]+|.*");
         }
         without_duplicates(
-            &format!("{NAMESPACE},{CONTROLLER},{OUTCOME},{PROXY}"),
+            &format!("{NAMESPACE},{CONTROLLER},{OUTCOME},{PROXY},{PATH}"),
             &counts,
         )
     };
     family
-        .request_rates(scope, &[])
+        .rates_by_path(scope)
         .into_iter()
         .map(classify)
         .collect()
@@ -281,4 +369,32 @@ fn of_exporter(values: &str, together: &str) -> String {
         "{together} by({NAMESPACE},{CONTROLLER},{OUTCOME})({})",
         of_pod(values, "namespace", "pod")
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ask::escaped;
+
+    #[test]
+    fn each_query_for_counts_fits_into_a_request() {
+        for count in [1, 4, 8, 12, 16] {
+            let namespaces = (0..count).map(|number| format!("namespace-{number}"));
+            let groups = query::groups_within(&namespaces.collect(), MAX_NAMESPACES_BYTES);
+            for family in Family::of_servers(&BTreeSet::new()) {
+                let scope = Scope {
+                    names: &[family.requests.clone(), "target_info".to_owned()].into(),
+                    labels: "",
+                    namespaces: &groups[0],
+                    pods: None,
+                    counts_raw: true,
+                    window: Seconds(60),
+                };
+                for query in answers(&family, &scope) {
+                    let length = escaped(&query).len();
+                    assert!(length < 7800, "{}: {length}", family.requests);
+                }
+            }
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! Reads the requests, errors and latency of services from Datadog's trace metrics.
 //!
-//! Guarantees: a reading is one request, and so is each day of a history. After HTTP 429 no reading follows for a pause that
-//! doubles. Tags and span names cannot change the query.
+//! Guarantees: a reading is one request, and so is each day of a history. It takes another one only when a span has its first
+//! requests. After HTTP 429 no reading follows for a pause that doubles. Tags and span names cannot change the query.
 //! Assumptions: traces name no namespace. The reader of a history pauses after an error.
 
 use crate::ask::{Ask, escaped};
@@ -12,13 +12,15 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt as _, StreamExt as _};
 use regraft_model::measure::{Metric, SERVICE_PREFIX, Series};
+use regraft_model::probes::Requester;
 use regraft_model::{Seconds, Timestamp};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The spans with which common tracers begin a request. A service counts by the first that it has.
-const SPANS: [&str; 10] = [
+const SPANS: &[&str] = &[
     "http.server.request",
     "servlet.request",
     "aspnet_core.request",
@@ -28,12 +30,31 @@ const SPANS: [&str; 10] = [
     "flask.request",
     "fastapi.request",
     "grpc.server",
+    "fastify.request",
+    "koa.request",
+    "hapi.request",
+    "restify.request",
+    "hono.request",
+    "connect.request",
+    "next.request",
+    "starlette.request",
+    "tornado.request",
+    "falcon.request",
+    "pyramid.request",
+    "sanic.request",
+    "laravel.request",
+    "symfony.request",
+    "aspnet.request",
+    "akka-http.request",
+    // A program with one of the spans above may have these two only for a second port with its health checks.
+    "netty.request",
+    "web.request",
     CLIENT_SPAN,
 ];
-/// Clients make this span too. It counts only for a service that never had another.
+/// Go's servers make this span, and so do the clients of most languages. It counts only for a service that never had another.
 const CLIENT_SPAN: &str = "http.request";
-/// The queries of each span, in their order.
-const METRICS: [Metric; 3] = [Metric::Requests, Metric::Errors, Metric::Latency];
+/// Selects a server's own among those spans.
+const OF_SERVERS: &str = "span.kind:server";
 /// Datadog widens the step of an answer that would have many more points.
 const MAX_POINTS: i64 = 288;
 /// Late points still change a period that ended so recently.
@@ -44,12 +65,46 @@ const MAX_PAUSE: Seconds = Seconds(600);
 pub struct Datadog {
     ask: Ask,
     place: String,
-    spans: Vec<String>,
-    tags: String,
+    spans: Vec<Span>,
+    /// The places of the spans that have had requests. Asking for the errors and latency of all would make the URL too long.
+    used: Mutex<BTreeSet<usize>>,
+    /// Whether the hits by resource have been too many for one answer.
+    has_too_many_resources: AtomicBool,
     pause: Mutex<Option<Pause>>,
     /// The services that had another span than [`CLIENT_SPAN`].
     servers: Mutex<BTreeSet<String>>,
 }
+
+/// A span with which requests begin.
+struct Span {
+    name: String,
+    /// The tags that select its requests in the cluster.
+    tags: String,
+}
+
+/// What one query asks about a span.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Figure {
+    Hits,
+    Errors,
+    Latency,
+    /// The name of a resource has its path, as in `get_/healthz`.
+    HitsByResource,
+}
+
+/// What Datadog has of one span of a service.
+#[derive(Default)]
+struct Measured {
+    hits: Values,
+    errors: Values,
+    latency: Values,
+    /// The hits with the path of a probe, and those with another path.
+    probes: Values,
+    with_path: Values,
+}
+
+/// The spans of each service, by their place.
+type Services = BTreeMap<String, BTreeMap<usize, Measured>>;
 
 /// The time without requests after a refusal.
 struct Pause {
@@ -92,7 +147,7 @@ impl Datadog {
             reason,
         };
         if tags.is_empty() {
-            let advice = "select this cluster's traces under `spec.metrics` of the Cluster object, as in `labels: {env: prod}`";
+            let advice = "select this cluster's traces under `spec.metrics` of the Cluster object, as in `labels: {env: prod, kube_cluster_name: NAME}`";
             return Err(wrong(advice.to_owned()));
         }
         let tags = Vec::from_iter(tags.iter().map(|(key, value)| format!("{key}:{value}")));
@@ -106,14 +161,26 @@ impl Datadog {
                 "{text:?} is not a valid Datadog tag or span name; use letters, digits and `_-:./`"
             )));
         }
+        let tags = tags.join(",");
+        let span = |name: &str, tags: String| Span {
+            name: name.to_owned(),
+            tags,
+        };
+        let usual = SPANS.iter().map(|&name| match name {
+            CLIENT_SPAN => span(name, format!("{tags},{OF_SERVERS}")),
+            _ => span(name, tags.clone()),
+        });
+        // People list only the spans that they know to be their servers'.
+        let spans: Vec<Span> = match spans {
+            [] => usual.collect(),
+            given => given.iter().map(|name| span(name, tags.clone())).collect(),
+        };
         Ok(Self {
             ask,
             place: url.to_owned(),
-            spans: match spans {
-                [] => SPANS.map(str::to_owned).into(),
-                given => given.to_vec(),
-            },
-            tags: tags.join(","),
+            spans,
+            used: Mutex::default(),
+            has_too_many_resources: AtomicBool::new(false),
             pause: Mutex::default(),
             servers: Mutex::default(),
         })
@@ -121,21 +188,63 @@ impl Datadog {
 
     /// The periods that end at the moments of an aligned range.
     async fn read(&self, range: Range) -> Result<Vec<Series>, Error> {
-        let (tags, step) = (&self.tags, range.step.0);
-        let queries = self.spans.iter().map(|span| {
-            let count = |name| {
-                format!(
-                    "sum:trace.{span}.{name}{{{tags}}} by {{service}}.as_count().rollup(sum,{step})"
-                )
-            };
-            let (hits, errors) = (count("hits"), count("errors"));
-            format!("{hits},{errors},p95:trace.{span}{{{tags}}} by {{service}}.rollup({step})")
-        });
+        // Each round but the last finds a new span, or gives up the resources.
+        let services = loop {
+            let asked = self.used().clone();
+            // A day of each resource would be too much, and no verdict reads the past.
+            let by_resource =
+                range.steps() == 1 && !self.has_too_many_resources.load(Ordering::Relaxed);
+            match self.read_spans(&asked, by_resource, range).await {
+                Err(Error::TooLarge { .. }) if by_resource => {
+                    self.has_too_many_resources.store(true, Ordering::Relaxed);
+                }
+                Err(error) => return Err(error),
+                Ok(services) => {
+                    let found = services.values().flat_map(BTreeMap::keys).copied();
+                    let found = BTreeSet::from_iter(found);
+                    if found.is_subset(&asked) {
+                        break services;
+                    }
+                    self.used().extend(found);
+                }
+            }
+        };
+        let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
+        let counts = |service: &str, span: usize| {
+            if self.spans[span].name == CLIENT_SPAN {
+                return !servers.contains(service);
+            }
+            servers.insert(service.to_owned());
+            true
+        };
+        Ok(series(services, range, counts))
+    }
+
+    fn used(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+        self.used.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The hits of all spans, and the other figures of the `used` ones.
+    async fn read_spans(
+        &self,
+        used: &BTreeSet<usize>,
+        by_resource: bool,
+        range: Range,
+    ) -> Result<Services, Error> {
+        let mut asked = Vec::from_iter((0..self.spans.len()).map(|span| (span, Figure::Hits)));
+        for &span in used {
+            asked.extend([(span, Figure::Errors), (span, Figure::Latency)]);
+            asked.extend(by_resource.then_some((span, Figure::HitsByResource)));
+        }
+        let mut queries = Vec::new();
+        for &(span, figure) in &asked {
+            queries.push(self.spans[span].query(figure, range.step));
+        }
         let path = format!(
             "/api/v1/query?from={}&to={}&query={}",
             (range.start.0 - range.step.as_millis()) / 1000,
             range.end.0 / 1000,
-            escaped(&Vec::from_iter(queries).join(","))
+            escaped(&queries.join(","))
         );
         let body = (self.ask)(path).await;
         let body = body.map_err(|error| Error::asking(&self.place, error))?;
@@ -150,15 +259,7 @@ impl Datadog {
                 &answer.error.unwrap_or_default(),
             ));
         }
-        let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
-        let counts = |service: &str, span: usize| {
-            if self.spans.get(span).is_some_and(|span| span == CLIENT_SPAN) {
-                return !servers.contains(service);
-            }
-            servers.insert(service.to_owned());
-            true
-        };
-        Ok(series(answer.series, range, counts))
+        Ok(by_service(answer.series, &asked, range))
     }
 
     async fn read_newest(&self, moment: Range) -> Result<Vec<Series>, Error> {
@@ -216,57 +317,105 @@ impl Store for Datadog {
     }
 }
 
-/// The metrics of each service, by its first span with requests, if that `counts`. Datadog leaves out errors where there are none.
-fn series(
-    answered: Vec<Points>,
-    range: Range,
-    mut counts: impl FnMut(&str, usize) -> bool,
-) -> Vec<Series> {
-    let mut services: BTreeMap<String, BTreeMap<usize, [Values; 3]>> = BTreeMap::new();
-    for points in answered {
-        let mut tags = points.scope.split(',');
-        let Some(service) = tags.find_map(|tag| tag.strip_prefix("service:")) else {
-            continue;
+impl Span {
+    fn query(&self, figure: Figure, step: Seconds) -> String {
+        let (Self { name, tags }, step) = (self, step.0);
+        let count = |metric: &str, by: &str| {
+            format!("sum:trace.{name}.{metric}{{{tags}}} by {{{by}}}.as_count().rollup(sum,{step})")
         };
-        let (span, metric) = (
-            points.query_index / METRICS.len(),
-            points.query_index % METRICS.len(),
-        );
-        let values = points.pointlist.iter().filter_map(|(start, value)| {
-            let end = Timestamp(*start as i64).plus(range.step);
-            Some((end, (*value)?)).filter(|_| (range.start..=range.end).contains(&end))
-        });
-        let spans = services.entry(service.to_owned()).or_default();
-        spans.entry(span).or_default()[metric].extend(values);
+        match figure {
+            Figure::Hits => count("hits", "service"),
+            Figure::Errors => count("errors", "service"),
+            Figure::Latency => format!("p95:trace.{name}{{{tags}}} by {{service}}.rollup({step})"),
+            Figure::HitsByResource => count("hits", "service,resource_name"),
+        }
     }
-    let rate = |count: f64| count / range.step.0 as f64;
-    let mut all = Vec::new();
-    for (service, spans) in services {
-        let first = spans.into_iter().find(|(_, [hits, ..])| !hits.is_empty());
-        let Some((_, [hits, errors, latency])) = first.filter(|(span, _)| counts(&service, *span))
+}
+
+/// Sorts the answers to the `asked` queries.
+fn by_service(answered: Vec<Points>, asked: &[(usize, Figure)], range: Range) -> Services {
+    let mut services = Services::new();
+    for points in answered {
+        let tag = |key: &str| {
+            let mut tags = points.scope.split(',');
+            tags.find_map(|tag| tag.strip_prefix(key))
+        };
+        let Some((service, &(span, figure))) = tag("service:").zip(asked.get(points.query_index))
         else {
             continue;
         };
-        let failed = |at: &Timestamp| (*at, rate(errors.get(at).copied().unwrap_or_default()));
-        let values = [
-            Vec::from_iter(hits.iter().map(|(at, count)| (*at, rate(*count)))),
-            Vec::from_iter(hits.keys().map(failed)),
-            Vec::from_iter(latency),
-        ];
-        all.extend(
-            METRICS
-                .into_iter()
-                .zip(values)
-                .map(|(metric, values)| Series {
-                    namespace: String::new(),
-                    controller: format!("{SERVICE_PREFIX}{service}"),
-                    metric,
-                    values,
-                }),
-        );
+        let spans = services.entry(service.to_owned()).or_default();
+        let measured = spans.entry(span).or_default();
+        let resource = tag("resource_name:").unwrap_or_default();
+        // Datadog has replaced the space between the method and the path.
+        let path = resource.replacen("_/", " /", 1);
+        let values = match (figure, Requester::of_path(&path)) {
+            (Figure::Hits, _) => &mut measured.hits,
+            (Figure::Errors, _) => &mut measured.errors,
+            (Figure::Latency, _) => &mut measured.latency,
+            (Figure::HitsByResource, Requester::Probe) => &mut measured.probes,
+            (Figure::HitsByResource, Requester::UserOrProbe) => &mut measured.with_path,
+            (Figure::HitsByResource, _) => continue,
+        };
+        for (start, value) in &points.pointlist {
+            let end = Timestamp(*start as i64).plus(range.step);
+            if let Some(value) = value.filter(|_| (range.start..=range.end).contains(&end)) {
+                *values.entry(end).or_default() += value;
+            }
+        }
     }
-    all.retain(|series| !series.values.is_empty());
+    services
+}
+
+/// The metrics of each service, by its first span with requests, if that `counts`.
+fn series(
+    services: Services,
+    range: Range,
+    mut counts: impl FnMut(&str, usize) -> bool,
+) -> Vec<Series> {
+    let mut all = Vec::new();
+    for (service, spans) in services {
+        let first = spans.into_iter().find(|(_, span)| !span.hits.is_empty());
+        let Some((_, measured)) = first.filter(|(span, _)| counts(&service, *span)) else {
+            continue;
+        };
+        let metrics = measured.metrics(range.step).into_iter();
+        all.extend(metrics.map(|(metric, values)| Series {
+            namespace: String::new(),
+            controller: format!("{SERVICE_PREFIX}{service}"),
+            metric,
+            values,
+        }));
+    }
     all
+}
+
+impl Measured {
+    /// Datadog leaves out errors where there are none. The hits of a resource include its errors, and the parts do not.
+    fn metrics(self, step: Seconds) -> BTreeMap<Metric, Vec<(Timestamp, f64)>> {
+        let mut all: BTreeMap<Metric, Vec<(Timestamp, f64)>> = BTreeMap::new();
+        for (at, &hits) in &self.hits {
+            let [errors, probes, with_path] = [&self.errors, &self.probes, &self.with_path]
+                .map(|values| values.get(at).copied().unwrap_or_default());
+            let successes = hits - errors;
+            let without_path = (hits - probes - with_path).min(successes - probes).max(0.0);
+            let parts = [
+                (Metric::ProbeRequests, probes.min(successes)),
+                (Metric::RequestsWithPath, successes - probes - without_path),
+                (Metric::RequestsWithoutPath, without_path),
+            ];
+            let parts = parts.into_iter().filter(|(_, count)| *count > 0.0);
+            let whole = [(Metric::Requests, hits), (Metric::Errors, errors)];
+            for (metric, count) in whole.into_iter().chain(parts) {
+                let rate = count / step.0 as f64;
+                all.entry(metric).or_default().push((*at, rate));
+            }
+        }
+        if !self.latency.is_empty() {
+            all.insert(Metric::Latency, Vec::from_iter(self.latency));
+        }
+        all
+    }
 }
 
 #[cfg(test)]
@@ -277,6 +426,46 @@ mod tests {
     use std::sync::Arc;
 
     type Asked = Arc<Mutex<Vec<String>>>;
+
+    /// A text in a query, with the scope of a series that answers it and the start and the value of its points.
+    type Row = (&'static str, &'static str, &'static [(f64, f64)]);
+
+    /// A Datadog that has these series, and whose answers with resources are too large unless it `has_room`.
+    fn serving(rows: &'static [Row], spans: &[String], has_room: bool) -> (Datadog, Asked) {
+        let asked = Asked::default();
+        let heard = Arc::clone(&asked);
+        let ask: Ask = Arc::new(move |path: String| {
+            let mut series = Vec::new();
+            for (index, query) in path.split("%29%2C").enumerate() {
+                let fitting = rows.iter().filter(|row| query.contains(&escaped(row.0)));
+                series.extend(fitting.map(|(_, scope, points)| {
+                    json!({"query_index": index, "scope": scope, "pointlist": points})
+                }));
+            }
+            let answer = if has_room || !path.contains("resource_name") {
+                Ok(json!({"status": "ok", "series": series}).to_string().into())
+            } else {
+                Err(AskError::TooLarge)
+            };
+            heard.lock().unwrap().push(path);
+            std::future::ready(answer).boxed()
+        });
+        let tags = BTreeMap::from([("env".to_owned(), "prod".to_owned())]);
+        (Datadog::new(ask, "Datadog", spans, &tags).unwrap(), asked)
+    }
+
+    /// The values of the last settled minute.
+    async fn newest(datadog: &Datadog, now_s: i64) -> Vec<String> {
+        let read = datadog.read_newest(seconds(now_s, now_s, 60)).await;
+        let line = |one: &Series| {
+            let [(at, value)] = one.values[..] else {
+                panic!("{one:?}");
+            };
+            assert_eq!(at.0, (now_s - 30) / 60 * 60_000);
+            format!("{} {} {value}", one.service().unwrap(), one.metric)
+        };
+        read.unwrap().iter().map(line).collect()
+    }
 
     fn datadog(answer: Result<Value, u16>, env: &str) -> (Result<Datadog, Error>, Asked) {
         let asked = Asked::default();
@@ -308,58 +497,70 @@ mod tests {
         }
     }
 
+    #[rustfmt::skip]
+    const SHOP: &[Row] = &[
+        ("fastify.request.hits{env:prod} by {service}", "env:prod,service:web", &[(480e3, 600.0), (540e3, 1.0)]),
+        ("fastify.request.errors{", "env:prod,service:web", &[(480e3, 60.0)]),
+        ("p95:trace.fastify.request{", "env:prod,service:web", &[(480e3, 0.25)]),
+        ("fastify.request.hits{env:prod} by {service,", "resource_name:get_/healthz,service:web", &[(480e3, 300.0)]),
+        ("fastify.request.hits{env:prod} by {service,", "resource_name:get_/orders/:id,service:web", &[(480e3, 180.0)]),
+        ("fastify.request.hits{env:prod} by {service,", "resource_name:get,service:web", &[(480e3, 120.0)]),
+        ("web.request.hits{env:prod} by {service}", "env:prod,service:web", &[(480e3, 6000.0)]),
+    ];
+
     #[tokio::test]
     async fn a_reading_has_the_last_settled_minute_of_each_services_first_span() {
-        let points = |index: usize, service: &str, value: f64| {
-            json!({"query_index": index, "scope": format!("env:prod,service:{service}"),
-                "pointlist": [[480_000.0, value], [540_000.0, 1.0], [600_000.0, null]]})
-        };
-        let answered = [
-            points(27, "web", 6000.0),
-            points(3, "web", 120.0),
-            points(5, "web", 0.25),
-            points(27, "db", 60.0),
-            points(28, "db", 30.0),
+        let (datadog, asked) = serving(SHOP, &[], true);
+        for requests in [2, 3] {
+            let expected = [
+                "web requests 10",
+                "web errors 1",
+                "web latency 0.25",
+                "web probeRequests 5",
+                "web requestsWithPath 2",
+                "web requestsWithoutPath 2",
+            ];
+            assert_eq!(newest(&datadog, 610).await, expected);
+            assert_eq!(asked.lock().unwrap().len(), requests);
+        }
+        assert!(asked.lock().unwrap().iter().all(|path| path.len() < 6000));
+    }
+
+    #[tokio::test]
+    async fn with_too_many_resources_any_request_may_be_a_probe() {
+        let (datadog, _) = serving(SHOP, &[], false);
+        let read = newest(&datadog, 610).await;
+        assert_eq!(read[3..], ["web requestsWithoutPath 9"]);
+    }
+
+    #[tokio::test]
+    async fn a_services_own_calls_are_not_its_requests() {
+        #[rustfmt::skip]
+        const CALLING: &[Row] = &[
+            ("trace.http.request.hits{env:prod} by {service}", "service:worker", &[(480e3, 60.0)]),
+            ("http.request.hits{env:prod,span.kind:server} by {service}", "service:go", &[(480e3, 60.0)]),
         ];
-        let (datadog, _) = datadog(Ok(json!({"status": "ok", "series": answered})), "prod");
-        let read = datadog
-            .unwrap()
-            .read_newest(seconds(610, 610, 60))
-            .await
-            .unwrap();
-        let read = Vec::from_iter(
-            read.iter()
-                .map(|one| (one.service().unwrap(), one.metric, one.values.clone())),
-        );
-        let expected = [
-            ("db", Metric::Requests, 1.0),
-            ("db", Metric::Errors, 0.5),
-            ("web", Metric::Requests, 2.0),
-            ("web", Metric::Errors, 0.0),
-            ("web", Metric::Latency, 0.25),
-        ];
-        assert_eq!(
-            read,
-            expected.map(|(service, metric, value)| (
-                service,
-                metric,
-                vec![(Timestamp(540_000), value)]
-            ))
-        );
+        for (spans, expected) in [
+            (vec![], "go requests 1"),
+            (vec![CLIENT_SPAN.to_owned()], "worker requests 1"),
+        ] {
+            let mut read = newest(&serving(CALLING, &spans, true).0, 610).await;
+            read.retain(|line| line.contains(" requests "));
+            assert_eq!(read, [expected]);
+        }
     }
 
     #[tokio::test]
     async fn a_server_without_requests_does_not_count_its_own_calls() {
-        let points = |index: usize, starts: &[f64]| {
-            let points = Vec::from_iter(starts.iter().map(|start| (start, 60.0)));
-            json!({"query_index": index, "scope": "service:web", "pointlist": points})
-        };
-        let answered = [points(3, &[480_000.0]), points(27, &[480_000.0, 540_000.0])];
-        let (datadog, _) = datadog(Ok(json!({"status": "ok", "series": answered})), "prod");
-        let datadog = datadog.unwrap();
-        for (now, expected) in [(610, 2), (670, 0)] {
-            let read = datadog.read_newest(seconds(now, now, 60)).await;
-            assert_eq!(read.unwrap().len(), expected);
+        #[rustfmt::skip]
+        const QUIET: &[Row] = &[
+            ("servlet.request.hits{env:prod} by {service}", "service:web", &[(480e3, 60.0)]),
+            ("http.request.hits{env:prod} by {service}", "service:web", &[(480e3, 60.0), (540e3, 60.0)]),
+        ];
+        let spans = ["servlet.request", CLIENT_SPAN].map(str::to_owned);
+        let (datadog, _) = serving(QUIET, &spans, true);
+        for (now_s, expected) in [(610, 3), (670, 0)] {
+            assert_eq!(newest(&datadog, now_s).await.len(), expected);
         }
     }
 

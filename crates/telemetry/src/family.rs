@@ -3,7 +3,7 @@
 use crate::attribution::{Scope, TARGET, label_replace};
 use crate::query::{MAX_BY_SHAPE, is_plain_name};
 use crate::source::{
-    CALL_SOURCES, CLIENT_WORDS, Library, Naming, PREFIXED, RESOURCE, SERVER_WORDS, SOURCES, Source,
+    CALL_SOURCES, CLIENT_WORDS, Naming, PREFIXED, RESOURCE, SERVER_WORDS, SOURCES, Source,
 };
 use regraft_model::Seconds;
 use regraft_model::measure::COUNTER_MEMORY;
@@ -12,18 +12,22 @@ use std::collections::BTreeSet;
 /// Labels that tell the replicas of a Prometheus apart. Each replica has the same series.
 pub(crate) const REPLICA_LABELS: [&str; 3] = ["prometheus_replica", "__replica__", "replica"];
 /// The attributes of OpenTelemetry that queries read. VictoriaMetrics keeps their dots.
-const DOTTED_LABELS: [&str; 11] = [
+const DOTTED_LABELS: [&str; 15] = [
     "k8s.namespace.name",
     "k8s.pod.name",
     "http.response.status_code",
     "http.status_code",
+    "http.route",
     "rpc.response.status_code",
     "rpc.grpc.status_code",
     "rpc.service",
+    "rpc.method",
+    "grpc.method",
     "grpc.status",
     "grpc.target",
     "server.address",
     "net.peer.name",
+    "client.name",
 ];
 /// Estimates the 95th percentile from the mean. It is exact for exponentially distributed durations, as in a simple queue.
 /// Without it, a release that turns buckets on would look several times slower.
@@ -37,17 +41,19 @@ pub(crate) struct Family {
 }
 
 impl Family {
-    /// Prometheus adds the unit to a name of OpenTelemetry. Mimir does not, and VictoriaMetrics also keeps the dots.
+    /// Prometheus adds the unit to a name of OpenTelemetry. Mimir does not, and VictoriaMetrics also keeps the dots. Prometheus 3
+    /// can keep the dots and add the unit.
     pub(crate) fn spellings(source: &'static Source) -> Vec<Self> {
         let mut all = vec![Self {
             source,
             requests: source.requests.to_owned(),
             histogram: source.histogram.to_owned(),
         }];
-        if source.library == Library::OpenTelemetry
-            && let Some((stem, _unit)) = source.histogram.rsplit_once('_')
+        if source.library.uses_otlp()
+            && let Some((stem, unit)) = source.histogram.rsplit_once('_')
         {
-            let stems = [stem.to_owned(), stem.replace('_', ".")];
+            let dotted = stem.replace('_', ".");
+            let stems = [stem.to_owned(), format!("{dotted}_{unit}"), dotted];
             all.extend(stems.map(|histogram| Self {
                 source,
                 requests: format!("{histogram}_count"),
@@ -127,6 +133,13 @@ impl Family {
         })
     }
 
+    /// The same for a server, with the label [`PATH`](crate::requesters::PATH).
+    pub(crate) fn rates_by_path(&self, scope: &Scope<'_>) -> Vec<String> {
+        let rates = self.request_rates(scope, self.source.path_labels());
+        let with_path = |rates: &String| self.source.with_path(rates);
+        rates.iter().map(with_path).collect()
+    }
+
     /// Queries for the 95th percentile of latency in seconds, with the labels `by`. The best first.
     pub(crate) fn latencies(&self, scope: &Scope<'_>, by: &str) -> Vec<String> {
         let [bucket, sum, count] =
@@ -139,7 +152,7 @@ impl Family {
                 |rates| format!("histogram_quantile(0.95,sum by({by},le,vmrange)({rates}))");
             queries.extend(scope.attribute(self, rates).into_iter().map(quantile));
         }
-        let may_lack_buckets = self.source.library == Library::Micrometer || !scope.has(&bucket);
+        let may_lack_buckets = self.source.library.may_lack_buckets() || !scope.has(&bucket);
         let has_mean = may_lack_buckets && scope.has(&sum) && scope.has(&count);
         let is_native = scope.has(&self.histogram);
         if has_mean || is_native {

@@ -32,6 +32,8 @@ mod prometheus;
 mod query;
 mod range;
 pub mod received;
+mod replicas;
+mod requesters;
 mod resource;
 mod source;
 mod status;

@@ -1,6 +1,8 @@
 //! Reads a stretch of the past for a backtest: raw counts, and the starts and failures of pods.
 
+use crate::counts::Reading;
 use crate::prometheus::{Prometheus, range_path};
+use crate::replicas::LastAnswers;
 use crate::{Error, Range, answer, names, query};
 use regraft_model::measure::{Counted, LONGEST_SCRAPE, Series};
 use regraft_model::{Seconds, Timestamp};
@@ -69,7 +71,9 @@ impl Prometheus {
         let mut steps = rest.steps();
         while rest.steps() > 0 {
             let part = rest.first(steps);
-            match self.counts(&names, namespaces, part).await {
+            let mut last = LastAnswers::default();
+            let mut reading = Reading::new(self, part, &mut last);
+            match reading.counts(&names, namespaces).await {
                 Err(error) if error.may_be_overload() && steps > 1 => steps /= 2,
                 read => {
                     all.extend(read?);

@@ -10,6 +10,7 @@ use crate::ask::{Ask, escaped};
 use crate::attribution::Scope;
 use crate::error::Error;
 use crate::range::{MAX_STEPS, Range};
+use crate::source::{NGINX_HEARTBEAT, NGINX_REQUESTS};
 use crate::{calls, gauges, names, query};
 use bytes::Bytes;
 use regraft_model::config::OwnQuery;
@@ -191,18 +192,32 @@ impl Prometheus {
             .await
     }
 
+    /// Whether an ingress-nginx runs, and has shown no sign in the last hour of counting the requests for hosts that it does not know.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn drops_unknown_hosts(&self, at: Timestamp) -> Result<bool, Error> {
+        let labels = &self.labels;
+        let count =
+            |name: &str, only: &str| format!("count(last_over_time({name}{{{labels}{only}}}[1h]))");
+        // `--metrics-per-host=false` removes the label, and `--metrics-per-undefined-host` shows requests without an Ingress.
+        let query = format!(
+            "{} unless {} unless {}",
+            count(NGINX_HEARTBEAT, ""),
+            count(NGINX_REQUESTS, r#"host="""#),
+            count(NGINX_REQUESTS, r#"ingress="""#)
+        );
+        let body = self.get(range_path(&query, Range::at(at))).await?;
+        Ok(!answer::label_sets(&self.place, &body)?.is_empty())
+    }
+
     async fn samples(
         &self,
         queries: Vec<(Gauge, String)>,
         at: Timestamp,
     ) -> Result<Vec<Sample>, Error> {
         // The moment is not aligned: a close look wants the newest scrape.
-        let moment = Range {
-            start: at,
-            end: at,
-            step: Seconds(1),
-            window: Seconds(1),
-        };
+        let moment = Range::at(at);
         let mut samples = Vec::new();
         for (gauge, query) in queries {
             let body = self.get(range_path(&query, moment)).await?;
@@ -385,17 +400,23 @@ fn steps_after(read: &[Series], steps: i64) -> i64 {
 /// Whether a service with these gives every metric that a repair needs.
 fn is_whole(names: &BTreeSet<String>) -> bool {
     let given = query::given(names);
-    let is_enough = |metric: &Metric| metric.is_io() || given.contains(metric);
+    let is_enough =
+        |metric: &Metric| metric.is_io() || metric.is_part_of_requests() || given.contains(metric);
     Metric::ALL.iter().all(is_enough)
 }
 
 /// VictoriaMetrics would keep the newest half minute to itself without `latency_offset`; the others do not know it.
+///
+/// If a range ends where it starts, VictoriaMetrics looks back only one step for a series' last sample. In any longer range it looks
+/// back as far as the series' scrapes are apart. A millisecond more adds no moment, and unlike `last_over_time` it also covers
+/// people's own queries, and lets an ended series end at once.
 pub(crate) fn range_path(query: &str, range: Range) -> String {
+    let end = range.end.max(Timestamp(range.start.0 + 1));
     format!(
         "/api/v1/query_range?query={}&start={}&end={}&step={}&partial_response=false&deny_partial_response=1&latency_offset=1ms",
         escaped(query),
         seconds(range.start),
-        seconds(range.end),
+        seconds(end),
         range.step.0
     )
 }

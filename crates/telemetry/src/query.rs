@@ -5,7 +5,8 @@ use crate::attribution::{
 };
 use crate::family::{Family, REPLICA_LABELS};
 use crate::io::IO_SOURCES;
-use crate::source::{Protocol, Source};
+use crate::requesters::PATH;
+use crate::source::{Protocol, Sees, Source};
 use regraft_model::Seconds;
 use regraft_model::config::{Hurts, OwnQuery};
 use regraft_model::measure::Metric;
@@ -42,8 +43,9 @@ pub(crate) const LIMITS: [(&str, &str); 3] = [
 pub(crate) enum Gives {
     /// Values of this metric.
     Metric(Metric),
-    /// Requests a second, apart by their outcome: those of all rows together, and the errors among them.
-    Requests,
+    /// Requests a second, apart by their outcome and their path: those of all rows together, the errors among them, and the part of
+    /// each sender that a source with this view tells apart.
+    Requests(Sees),
 }
 
 /// One question.
@@ -111,8 +113,12 @@ pub(crate) fn all(scope: &Scope<'_>) -> Vec<Query> {
     };
     for family in Family::of_servers(scope.names) {
         let protocol = family.source.protocol;
-        for rates in family.request_rates(scope, &[]) {
-            add(Gives::Requests, protocol, requests(family.source, rates));
+        for rates in family.rates_by_path(scope) {
+            add(
+                Gives::Requests(family.source.sees),
+                protocol,
+                requests(family.source, rates),
+            );
         }
         for text in family.latencies(scope, &format!("{NAMESPACE},{CONTROLLER}")) {
             add(Gives::Metric(Metric::Latency), protocol, text);
@@ -199,7 +205,7 @@ pub(crate) fn given(names: &BTreeSet<String>) -> BTreeSet<Metric> {
     let queries = all(&nobody).into_iter();
     let given = queries.flat_map(|query| match query.gives {
         Gives::Metric(metric) => vec![metric],
-        Gives::Requests => vec![Metric::Requests, Metric::Errors],
+        Gives::Requests(_) => vec![Metric::Requests, Metric::Errors],
     });
     given.collect()
 }
@@ -210,7 +216,10 @@ fn requests(source: &Source, mut rates: String) -> String {
         let pattern = format!("{}|({})", statuses.served, statuses.failed);
         rates = label_replace(&rates, OUTCOME, "known$1", label, &pattern);
     }
-    without_duplicates(&format!("{NAMESPACE},{CONTROLLER},{OUTCOME}"), &rates)
+    without_duplicates(
+        &format!("{NAMESPACE},{CONTROLLER},{OUTCOME},{PATH}"),
+        &rates,
+    )
 }
 
 /// Sums rates by some labels. Two jobs, or two replicas of Prometheus, may scrape the same target: it counts once.
@@ -309,7 +318,8 @@ mod tests {
         let queries = asked(&["http_requests_total", MEMORY]);
         let gives: Vec<Gives> = queries.iter().map(|query| query.gives).collect();
         let expected = [Metric::Memory, Metric::Pods].map(Gives::Metric);
-        assert_eq!(gives, [vec![Gives::Requests], expected.into()].concat());
+        assert!(matches!(gives[0], Gives::Requests(_)));
+        assert_eq!(gives[1..], expected);
         let of_limits = asked(&[MEMORY, "kube_pod_container_resource_limits"]);
         insta::assert_snapshot!(of_limits[2].text, @"
         max by(namespace,regraft_controller)(label_replace(max by(namespace,pod)(max by(namespace,pod,container)(container_memory_working_set_bytes{cluster=\"ea\\\"st\",namespace=~\"pay|shop\",container!=\"\",container!=\"POD\"})/max by(namespace,pod,container)(kube_pod_container_resource_limits{resource=\"memory\",cluster=\"ea\\\"st\",namespace=~\"pay|shop\",container!=\"\",container!=\"POD\"}>0)),\"regraft_controller\",\"$1\",\"pod\",\"(.+)-[^-]+\"))
@@ -337,7 +347,7 @@ mod tests {
                 window: Seconds(60),
             };
             let own = family.request_rates(&scope, &[]).len() + family.latencies(&scope, "").len();
-            assert!((1..=6).contains(&own), "{}: {own}", family.requests);
+            assert!((1..=12).contains(&own), "{}: {own}", family.requests);
             let lengths = all(&scope)
                 .into_iter()
                 .map(|query| crate::ask::escaped(&query.text).len());

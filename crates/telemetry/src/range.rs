@@ -20,6 +20,16 @@ pub struct Range {
 }
 
 impl Range {
+    /// One moment, for a query without rates.
+    pub(crate) fn at(at: Timestamp) -> Self {
+        Self {
+            start: at,
+            end: at,
+            step: Seconds(1),
+            window: Seconds(1),
+        }
+    }
+
     /// The same moments for whoever asks within one step: values of two reads fit together, and services find them in
     /// their caches.
     pub(crate) fn aligned(self) -> Self {

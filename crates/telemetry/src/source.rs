@@ -23,6 +23,18 @@ pub(crate) struct Source {
     pub(crate) relayed: Option<&'static str>,
     pub(crate) protocol: Protocol,
     pub(crate) library: Library,
+    pub(crate) sees: Sees,
+}
+
+/// Whose requests a source counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sees {
+    /// It stands in front of the pods.
+    Users,
+    /// It is a sidecar. Scrapes pass it too, but the kubelet's probes do not, or have labels of their own.
+    Scrapes,
+    /// It is the program, and counts probes and scrapes too. These labels may hold the path of a request.
+    Probes(&'static [&'static str]),
 }
 
 /// How a series names its workload. `only` selects the series that do it this way.
@@ -63,6 +75,8 @@ pub(crate) enum Library {
     OpenTelemetry,
     /// Its timers have buckets only on request.
     Micrometer,
+    /// Micrometer that pushes OTLP has the habits of both.
+    MicrometerOtlp,
     Other,
 }
 
@@ -90,6 +104,18 @@ impl Source {
     }
 }
 
+impl Library {
+    /// Whether its metrics reach a store as OTLP.
+    pub(crate) fn uses_otlp(self) -> bool {
+        matches!(self, Self::OpenTelemetry | Self::MicrometerOtlp)
+    }
+
+    /// Whether some programs may lack the buckets that others in the same store have.
+    pub(crate) fn may_lack_buckets(self) -> bool {
+        matches!(self, Self::Micrometer | Self::MicrometerOtlp)
+    }
+}
+
 impl Protocol {
     /// Whether two sources see different requests, so that their values add up.
     pub(crate) fn complements(self, other: Self) -> bool {
@@ -110,6 +136,7 @@ pub(crate) const SOURCES: &[Source] = &[
                 name: "destination_service_name",
             },
         ],
+        sees: Sees::Scrapes,
         ..ISTIO
     },
     // Linkerd, without its admin port and the kubelet's probes.
@@ -118,6 +145,7 @@ pub(crate) const SOURCES: &[Source] = &[
         namings: &[scraped(
             r#"direction="inbound",target_port!="4191",route_name!="probe","#,
         )],
+        sees: Sees::Scrapes,
         ..proxy("response_total", &[("classification", CLASSIFICATION)])
     },
     opentelemetry(
@@ -131,6 +159,11 @@ pub(crate) const SOURCES: &[Source] = &[
     ),
     // Spring Boot and Quarkus.
     micrometer("http_server_requests_seconds_count", &[("status", HTTP)]),
+    // Spring Boot's starter for OpenTelemetry.
+    micrometer_otlp(
+        "http_server_requests_milliseconds_count",
+        &[("status", HTTP)],
+    ),
     // The names in Prometheus' own documentation.
     Source {
         histogram: "http_request_duration_seconds",
@@ -199,16 +232,26 @@ pub(crate) const SOURCES: &[Source] = &[
         ],
         ..spans("traces_spanmetrics_calls_total")
     },
-    // A scrape adds the prefix `exported_` to the labels that its target has too.
+    // A scrape adds the prefix `exported_` to the labels that its target has too. A request that a canary Ingress takes keeps the
+    // Service of the main one, and only `canary` names its backend.
     Source {
         histogram: "nginx_ingress_controller_request_duration_seconds",
         only: r#"ingress!="","#,
         namings: &[
-            service("", "exported_namespace", "exported_service"),
-            service(r#"exported_service="","#, "exported_namespace", "service"),
-            service(r#"exported_namespace="","#, "namespace", "service"),
+            service(r#"canary=~"-?","#, "exported_namespace", "exported_service"),
+            service(
+                r#"canary=~"-?",exported_service="","#,
+                "exported_namespace",
+                "service",
+            ),
+            service(
+                r#"canary=~"-?",exported_namespace="","#,
+                "namespace",
+                "service",
+            ),
+            encoded("canary", NGINX_UPSTREAM),
         ],
-        ..proxy("nginx_ingress_controller_requests", &[("status", HTTP)])
+        ..proxy(NGINX_REQUESTS, &[("status", HTTP)])
     },
     Source {
         histogram: "traefik_service_request_duration_seconds",
@@ -295,6 +338,8 @@ pub(crate) struct OwnAnswers {
     pub(crate) routed: Option<&'static str>,
 }
 
+pub(crate) const NGINX_HEARTBEAT: &str = "nginx_ingress_controller_build_info";
+pub(crate) const NGINX_REQUESTS: &str = "nginx_ingress_controller_requests";
 /// The listeners of Envoy Gateway and of Contour.
 const ENVOY_LISTENERS: &str = r#"envoy_http_conn_manager_prefix=~"https?-[0-9]+|ingress_https?","#;
 
@@ -308,10 +353,11 @@ pub(crate) const PROXIES: [OwnAnswers; 3] = [
         routed: Some("traefik_service_requests_total"),
     },
     OwnAnswers {
-        heartbeat: "nginx_ingress_controller_build_info",
+        heartbeat: NGINX_HEARTBEAT,
         gateways: "",
-        requests: "nginx_ingress_controller_requests",
-        // An unknown host, and an unknown path of a known one. A scrape may fill in the Service of its target.
+        requests: NGINX_REQUESTS,
+        // An unknown host, which only `--metrics-per-host=false` shows, and an unknown path of a known one. A scrape may fill in
+        // the Service of its target.
         only: &[
             r#"ingress="","#,
             r#"exported_service="",service=~"|.*-controller-metrics","#,
@@ -418,6 +464,13 @@ pub(crate) const CALL_SOURCES: &[CallSource] = &[
             &[("status", CLIENT_HTTP)],
         ),
     ),
+    calls(
+        &["client_name"],
+        micrometer_otlp(
+            "http_client_requests_milliseconds_count",
+            &[("status", CLIENT_HTTP)],
+        ),
+    ),
 ];
 
 const ISTIO: Source = proxy(
@@ -430,6 +483,27 @@ const ISTIO: Source = proxy(
 const STATUS_LABELS: Outcomes = &[("code", HTTP), ("status", HTTP), ("status_code", HTTP)];
 /// `NAMESPACE-SERVICE-PORT@PROVIDER`, or `NAMESPACE-ROUTE-DIGEST` for an IngressRoute, or `httproute-NAMESPACE-ROUTE-gw-…`.
 const TRAEFIK_SERVICE: &str = "(?:(?:http|grpc)route-)?(NAMESPACES)-(.+?)(?:-gw-.+-ep-.+|(?:-http)?-[^-]{1,15})?@kubernetes(?:gateway|crd|ingressnginx)?";
+/// `NAMESPACE-SERVICE-PORT`. A port has a number, or a name such as `web` or `http-web`.
+const NGINX_UPSTREAM: &str = "(NAMESPACES)-(.+?)(?:-http)?-[^-]+";
+/// Where libraries put the path. The Prometheus operator takes `endpoint` for the name of a port.
+const PATH_LABELS: &[&str] = &[
+    "handler",
+    "path",
+    "route",
+    "uri",
+    "url",
+    "endpoint",
+    "exported_endpoint",
+];
+/// Where they put the name of a gRPC service.
+const GRPC_LABELS: &[&str] = &[
+    "grpc_service",
+    "grpc_method",
+    "rpc_service",
+    "rpc_method",
+    "service",
+    "exported_service",
+];
 
 /// OpenTelemetry's resource attributes, as labels.
 pub(crate) const RESOURCE: Naming = Naming::Pod {
@@ -443,15 +517,22 @@ const ANNOTATED_SERVICE: Naming = service(
     "namespace",
     "service",
 );
-const PROGRAM_NAMINGS: &[Naming] = &[scraped(""), ANNOTATED_SERVICE];
+/// Azure's agent, and the older configurations of Prometheus that it follows, scrape an annotated pod under other labels.
+const ANNOTATED_POD: Naming = Naming::Pod {
+    only: r#"pod="",k8s_pod_name="",exported_job="","#,
+    namespace: "kubernetes_namespace",
+    name: "kubernetes_pod_name",
+};
+const PROGRAM_NAMINGS: &[Naming] = &[scraped(""), ANNOTATED_SERVICE, ANNOTATED_POD];
 const OPENTELEMETRY_NAMINGS: &[Naming] = &[
     RESOURCE,
     // A collector labels each series with a `job`, which a scrape renames. An SDK sets none.
     scraped(r#"k8s_pod_name="",exported_job="","#),
     ANNOTATED_SERVICE,
+    ANNOTATED_POD,
     // OTLP without a pod: the job is `service.namespace/service.name`.
     Naming::Encoded {
-        only: r#"pod="",namespace="",k8s_pod_name="","#,
+        only: r#"pod="",namespace="",k8s_pod_name="",kubernetes_pod_name="","#,
         label: "job",
         pattern: "([^/]+)/([^/]+)",
     },
@@ -467,6 +548,7 @@ const fn spans(requests: &'static str) -> Source {
         only: r#"span_kind="SPAN_KIND_SERVER","#,
         namings: SPAN_NAMINGS,
         relayed: Some(r#"k8s_pod_name="","#),
+        sees: Sees::Probes(&["span_name", "http_route"]),
         ..proxy(
             requests,
             &[("otel_status_code", OTEL_SPAN), ("status_code", SPAN)],
@@ -493,6 +575,7 @@ const fn proxy(requests: &'static str, outcomes: Outcomes) -> Source {
         relayed: None,
         protocol: Protocol::All,
         library: Library::Other,
+        sees: Sees::Users,
     }
 }
 
@@ -501,6 +584,7 @@ const fn program(requests: &'static str, outcomes: Outcomes) -> Source {
         namings: PROGRAM_NAMINGS,
         relayed: Some(r#"exported_job!="","#),
         protocol: Protocol::Http,
+        sees: Sees::Probes(PATH_LABELS),
         ..proxy(requests, outcomes)
     }
 }
@@ -516,7 +600,16 @@ const fn with_status(only: &'static str) -> Source {
 const fn micrometer(requests: &'static str, outcomes: Outcomes) -> Source {
     Source {
         library: Library::Micrometer,
+        sees: Sees::Probes(&["uri"]),
         ..program(requests, outcomes)
+    }
+}
+
+const fn micrometer_otlp(requests: &'static str, outcomes: Outcomes) -> Source {
+    Source {
+        library: Library::MicrometerOtlp,
+        sees: Sees::Probes(&["uri"]),
+        ..opentelemetry(requests, outcomes)
     }
 }
 
@@ -525,6 +618,7 @@ const fn opentelemetry(requests: &'static str, outcomes: Outcomes) -> Source {
         namings: OPENTELEMETRY_NAMINGS,
         relayed: Some(r#"k8s_pod_name="","#),
         library: Library::OpenTelemetry,
+        sees: Sees::Probes(&["http_route"]),
         ..program(requests, outcomes)
     }
 }
@@ -532,6 +626,7 @@ const fn opentelemetry(requests: &'static str, outcomes: Outcomes) -> Source {
 const fn grpc(source: Source) -> Source {
     Source {
         protocol: Protocol::Grpc,
+        sees: Sees::Probes(GRPC_LABELS),
         ..source
     }
 }

@@ -36,6 +36,9 @@ http_server_request_duration_seconds_bucket{k8s_namespace_name="shop",k8s_pod_na
 http_requests_total{namespace="shop",pod="web-1-a",status="200"} 11 700
 http_requests_total{namespace="shop",pod="web-1-b",status="2xx"} 13 610
 http_requests_total{namespace="shop",pod="web-1-b",status="5xx",path="/a"} 0.05 610
+http_requests_total{namespace="shop",pod="web-1-b",status="2xx",path="/a"} 2 610
+http_requests_total{namespace="shop",pod="web-1-b",status="2xx",handler="/-/ready"} 0.2 610
+http_requests_total{kubernetes_namespace="shop",kubernetes_pod_name="azure-1-a",code="200"} 5 5000
 http_requests_total{namespace="shop",pod="plain-1-a"} 4 5000
 container_cpu_usage_seconds_total{namespace="shop",pod="web-1-a",container="main"} 0.4 700
 container_cpu_usage_seconds_total{namespace="shop",pod="web-1-a",container="main",id="2"} 0.3 5000

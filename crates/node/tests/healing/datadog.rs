@@ -25,7 +25,8 @@ fn errors_in_datadog_revert_a_release_with_one_request_an_interval() {
         shop.wait_for_metric("requests", |metric| metric["value"] == 40.0);
         shop.a_bad_release_is_reverted();
     });
-    let most = HISTORY_DAYS + 3 + started.elapsed().as_secs() / INTERVAL_S;
+    // The history and the first reading may each ask again when they find the service's span.
+    let most = HISTORY_DAYS + 5 + started.elapsed().as_secs() / INTERVAL_S;
     assert!(datadog.letters("/").len() as u64 <= most);
 }
 

@@ -5,14 +5,15 @@ use super::labels::Labels;
 use crate::query::{CPU, HELD, LIMITS, MEMORY, PERIODS, THROTTLED};
 use crate::source::{Naming, SOURCES, Source};
 use crate::status::Statuses;
+use regraft_model::probes::Requester;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// What one series tells.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Kind {
-    /// Counts requests, by their place among the sources, and whether the server failed where that is told.
-    Requests(usize, Option<bool>),
+    /// Counts requests, by their place among the sources, whether the server failed where that is told, and who may have sent them.
+    Requests(usize, Option<bool>, Requester),
     /// Counts requests that took at most so long, in the unit of their source.
     Bucket(usize, f64),
     /// Counts requests by how long they took, in one exponential histogram.
@@ -145,7 +146,7 @@ fn of_requests<'a>(name: &str, labels: &'a Labels<'_>) -> Option<(Place<'a>, Kin
         ))
     })?;
     let kind = match source.requests == name {
-        true => Kind::Requests(index, outcome(source, labels)),
+        true => Kind::Requests(index, outcome(source, labels), requester(source, labels)),
         false => match labels.get("le") {
             "" => Kind::Latency(index),
             until => Kind::Bucket(index, until.parse().ok().filter(|until| *until >= 0.0)?),
@@ -176,6 +177,12 @@ fn pod_of<'a>(naming: &Naming, labels: &'a Labels<'_>) -> Option<Place<'a>> {
 fn outcome(source: &Source, labels: &Labels) -> Option<bool> {
     let told = |(label, statuses): &(&str, Statuses)| statuses.is_failure(labels.get(label));
     source.outcomes.iter().rev().find_map(told)
+}
+
+fn requester(source: &Source, labels: &Labels) -> Requester {
+    let paths = Vec::from_iter(source.path_labels().iter().map(|label| labels.get(label)));
+    let by_path = Requester::of_path(&paths.join(" "));
+    source.sees.requester(source.protocol, by_path)
 }
 
 /// Whether labels are as a part of a query says: `name="value",other!="value",`.

@@ -14,7 +14,7 @@ use regraft_wire::otlp::v1::{
 };
 use std::borrow::Cow;
 
-/// Units with their names.
+/// Units with their names. Micrometer sends the name.
 const UNITS: [(&str, &str); 3] = [("s", "seconds"), ("ms", "milliseconds"), ("By", "bytes")];
 /// How the name of a counter ends.
 const TOTAL: &str = "_total";
@@ -171,7 +171,9 @@ fn form(temporality: Temporality) -> Option<Form> {
 /// The name with its unit, where it does not say that already.
 fn base(metric: &Metric) -> String {
     let name = plain(&metric.name);
-    let unit = UNITS.iter().find(|(unit, _)| *unit == metric.unit);
+    let unit = UNITS
+        .iter()
+        .find(|(symbol, name)| *symbol == metric.unit || *name == metric.unit);
     match unit {
         Some((_, unit)) if !name.split('_').any(|word| word == *unit) => {
             match name.strip_suffix(TOTAL) {

@@ -10,6 +10,7 @@ use super::quantile::Latency;
 use super::track::{Form, Track, Value, Window};
 use crate::source::{Protocol, SOURCES};
 use regraft_model::measure::Metric;
+use regraft_model::probes::Requester;
 use regraft_model::{Seconds, Timestamp};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -43,11 +44,13 @@ pub(super) struct Sums {
 }
 
 /// Requests a second.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Requests {
     all: f64,
     /// Those with an error; none where nobody tells how they ended.
     failed: Option<f64>,
+    /// The others, by the metric of their sender.
+    parts: BTreeMap<Metric, f64>,
 }
 
 /// Periods of the CPU limit a second.
@@ -138,11 +141,11 @@ impl Sums {
             };
             let Some(number) = number else { continue };
             match told.kind {
-                Kind::Requests(source, failed) => {
+                Kind::Requests(source, failed, requester) => {
                     requests
                         .entry((source, teller))
                         .or_default()
-                        .add(number, failed);
+                        .add(number, failed, requester);
                 }
                 Kind::Bucket(source, until) => {
                     let known = latency.entry((source, teller)).or_default();
@@ -217,8 +220,26 @@ impl Sums {
             (Metric::Pods, self.pods),
             (Metric::MemoryShare, self.memory_share),
         ];
-        let known = metrics.into_iter();
+        let parts = self.parts_of_requests().into_iter();
+        let has_requests = requests.is_some_and(f64::is_finite);
+        let parts = parts.map(move |(metric, rate)| (metric, has_requests.then_some(rate)));
+        let known = metrics.into_iter().chain(parts);
         known.filter_map(|(metric, number)| Some((metric, number.filter(|it| it.is_finite())?)))
+    }
+
+    /// The parts of the requests of the sources that count: the best one, and the best one for the other protocol.
+    fn parts_of_requests(&self) -> BTreeMap<Metric, f64> {
+        let mut sources = self.requests.iter();
+        let Some((first, requests)) = sources.next() else {
+            return BTreeMap::new();
+        };
+        let (mut all, protocol) = (requests.clone(), SOURCES[*first].protocol);
+        if let Some((_, more)) =
+            sources.find(|(other, _)| protocol.complements(SOURCES[**other].protocol))
+        {
+            all.merge(more.clone());
+        }
+        all.parts
     }
 
     /// Seconds, of the best source that had requests.
@@ -249,8 +270,10 @@ fn best<T>(
 }
 
 impl Requests {
-    fn add(&mut self, rate: f64, failed: Option<bool>) {
+    fn add(&mut self, rate: f64, failed: Option<bool>, requester: Requester) {
+        let part = requester.metric().filter(|_| failed != Some(true));
         self.merge(Self {
+            parts: part.map(|metric| (metric, rate)).into_iter().collect(),
             all: rate,
             failed: failed.map(|failed| if failed { rate } else { rate * 0.0 }),
         });
@@ -258,6 +281,9 @@ impl Requests {
 
     fn merge(&mut self, other: Self) {
         self.all += other.all;
+        for (metric, rate) in other.parts {
+            *self.parts.entry(metric).or_default() += rate;
+        }
         self.failed = match (self.failed, other.failed) {
             (Some(known), Some(more)) => Some(known + more),
             (known, more) => known.or(more),

@@ -3,6 +3,7 @@
 use super::*;
 use bytes::Bytes;
 use prost::Message as _;
+use regraft_model::measure::Metric;
 use regraft_wire::otlp::v1 as otlp;
 use regraft_wire::otlp::v1::metric::Data;
 use regraft_wire::prometheus::{v1, v2};
@@ -41,8 +42,12 @@ impl Shop {
 
     /// What is known some seconds after a moment.
     fn read(&mut self, at_s: i64) -> Vec<String> {
+        self.read_some(at_s, |metric| !metric.is_part_of_requests())
+    }
+
+    fn read_some(&mut self, at_s: i64, is_wanted: fn(Metric) -> bool) -> Vec<String> {
         let read = self.0.read(at(at_s + 20)).unwrap();
-        let told = read.iter().map(|it| {
+        let told = read.iter().filter(|it| is_wanted(it.metric)).map(|it| {
             assert_eq!((it.namespace.as_str(), it.values.len()), ("shop", 1));
             format!("{} {} {:.2}", it.controller, it.metric, it.values[0].1)
         });
@@ -644,4 +649,40 @@ fn a_damaged_message_is_refused_or_gives_finite_numbers() {
         }
     }
     assert!(read > 10_000, "{read}");
+}
+
+#[test]
+fn the_milliseconds_of_micrometer_count_and_its_probes_are_told_apart() {
+    let mut shop = Shop::new();
+    for minute in 1..6_u64 {
+        let at_s = 60 * i64::try_from(minute).unwrap();
+        let point = |uri: &str, status: &str, rate: u64| otlp::Buckets {
+            time_unix_nano: nanos(at_s),
+            count: 60 * rate * minute,
+            attributes: vec![text("uri", uri), text("status", status)],
+            ..otlp::Buckets::default()
+        };
+        let histogram = otlp::Histogram {
+            points: vec![
+                point("/actuator/health/**", "200", 8),
+                point("/actuator/health/**", "503", 1),
+                point("/orders/{id}", "200", 4),
+                point("/**", "404", 2),
+            ],
+            temporality: otlp::Temporality::Cumulative.into(),
+        };
+        let data = Data::Histogram(histogram);
+        let metrics = vec![metric("http.server.requests", "milliseconds", data)];
+        shop.export(at_s, "web-1-a", metrics);
+    }
+    assert_eq!(
+        shop.read_some(300, |_| true),
+        [
+            "web-1 requests 15.00",
+            "web-1 errors 1.00",
+            "web-1 probeRequests 8.00",
+            "web-1 requestsWithPath 4.00",
+            "web-1 requestsWithoutPath 2.00",
+        ]
+    );
 }

@@ -5,7 +5,7 @@
 use futures::FutureExt as _;
 use prost::Message as _;
 use regraft_model::config::{Hurts, OwnQuery};
-use regraft_model::measure::Series;
+use regraft_model::measure::{Metric, Series};
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_telemetry::{Ask, AskError, CountReader, Credentials, Prometheus, Range, direct};
 use regraft_testbed::{Binary, Port, Process, Program, TestDir, unix_time_s, wait};
@@ -40,9 +40,13 @@ http_server_request_duration_seconds_count | job=otlp,instance=1 | http_response
 http_server_request_duration_seconds_count | job=shop/podless,instance=2 | http_response_status_code=200 | http_response_status_code=500 | http_server_request_duration_seconds s
 http_server_duration_count | job=mimir,instance=3 | http_status_code=200 | http_status_code=500 | http_server_duration ms
 http.server.request.duration_count | k8s.namespace.name=shop,k8s.pod.name=victoria-1-a | http.response.status_code=200 | http.response.status_code=500 | http.server.request.duration s
+http.server.request.duration_seconds_count | k8s.namespace.name=shop,k8s.pod.name=dotted-1-a | http.response.status_code=200 | http.response.status_code=500 | http.server.request.duration_seconds s
+http_server_requests_milliseconds_count | k8s_namespace_name=shop,k8s_pod_name=boot-1-a | status=200 | status=500 | http_server_requests_milliseconds ms
+http_requests_total | kubernetes_namespace=shop,kubernetes_pod_name=azure-1-a | code=200 | code=500 | http_request_duration_seconds s
 http.server.request.duration_count | k8s.namespace.name=bank,k8s.pod.name=stranger-1-a | http.response.status_code=200 | http.response.status_code=500 | none
 nginx_ingress_controller_requests | namespace=ingress,pod=controller-1-a,service=metrics,ingress=a,exported_namespace=shop,exported_service=nginx-monitored | status=200 | status=502 | nginx_ingress_controller_request_duration_seconds s
 nginx_ingress_controller_requests | namespace=shop,pod=controller-1-a,service=nginx-honored,ingress=b | status=200 | status=502 | nginx_ingress_controller_request_duration_seconds s
+nginx_ingress_controller_requests | namespace=shop,pod=controller-1-a,service=nginx-honored,ingress=b,canary=shop-nginx-canary-80 | status=200 | status=502 | nginx_ingress_controller_request_duration_seconds s
 nginx_ingress_controller_requests | namespace=ingress,pod=controller-1-a,service=nginx-pod,ingress=c,exported_namespace=shop | status=200 | status=502 | none
 traefik_service_requests_total | service=shop-eu-traefik-web-80@kubernetes | code=200 | code=502 | traefik_service_request_duration_seconds s
 envoy_cluster_upstream_rq_xx | envoy_cluster_name=httproute/shop/envoy/rule/0 | envoy_response_code_class=2 | envoy_response_code_class=5 | envoy_cluster_upstream_rq_time ms
@@ -262,12 +266,16 @@ impl Store {
 
     /// A line for each controller.
     fn read(&self, client: &Prometheus) -> String {
-        let series = self
+        self.read_some(client, |metric| !metric.is_part_of_requests())
+    }
+
+    fn read_some(&self, client: &Prometheus, is_wanted: fn(Metric) -> bool) -> String {
+        let mut series = self
             .runtime
-            .block_on(client.read(&namespaces(), self.range));
-        lines(&series.unwrap(), |metric| {
-            (String::new(), metric.to_string())
-        })
+            .block_on(client.read(&namespaces(), self.range))
+            .unwrap();
+        series.retain(|one| is_wanted(one.metric));
+        lines(&series, |metric| (String::new(), metric.to_string()))
     }
 }
 
@@ -316,10 +324,13 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     store.write(store.servers());
     let client = store.client();
     insta::assert_snapshot!(store.read(&client), @r"
+    shop azure-1: errors 2.00, latency 0.55, requests 20.00
     shop beyla-1: errors 2.00, latency 0.55, requests 20.00
     shop billing-1: errors 2.00, requests 20.00
+    shop boot-1: errors 2.00, latency 0.55, requests 20.00
     shop both-1: errors 4.00, latency 0.55, requests 40.00
     shop django-1: errors 2.00, latency 0.55, requests 20.00
+    shop dotted-1: errors 2.00, latency 0.55, requests 20.00
     shop flask-1: errors 2.00, latency 0.55, requests 20.00
     shop interceptor-1: errors 2.00, latency 0.55, requests 20.00
     shop linkerd-1: errors 2.00, requests 20.00
@@ -342,6 +353,7 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     shop service/envoy/rule/1: errors 2.00, requests 20.00
     shop service/gated: errors 2.00, latency 0.55, requests 20.00
     shop service/haproxy: errors 2.00, requests 20.00
+    shop service/nginx-canary: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-honored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-monitored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-pod: errors 2.00, requests 20.00
@@ -558,4 +570,72 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
         ["service/web", "web-1"].map(proxy_of),
         ["edge/traefik-1", ""]
     );
+}
+
+const PATHS: &str = "
+http_server_requests_seconds_count | namespace=shop,pod=spring-1-a,status=200,uri=/actuator/health/** | 8
+http_server_requests_seconds_count | namespace=shop,pod=spring-1-a,status=503,uri=/actuator/health/** | 1
+http_server_requests_seconds_count | namespace=shop,pod=spring-1-a,status=200,uri=/health/records | 4
+http_server_requests_seconds_count | namespace=shop,pod=spring-1-a,status=404,uri=/** | 2
+http_requests_total | namespace=shop,pod=operated-1-a,code=200,endpoint=metrics,exported_endpoint=/Healthz/ | 3
+http_requests_total | namespace=shop,pod=operated-1-a,code=200,endpoint=metrics | 1
+traces_span_metrics_duration_seconds_count | k8s_namespace_name=shop,k8s_pod_name=traced-1-a,span_kind=SPAN_KIND_SERVER,span_name=GET /ready | 1
+grpc_server_handled_total | namespace=shop,pod=grpc-1-a,grpc_type=unary,grpc_code=OK,grpc_service=grpc.health.v1.Health | 1
+grpc_server_handled_total | namespace=shop,pod=grpc-1-a,grpc_type=unary,grpc_code=OK,grpc_service=shop.Cart | 2
+istio_requests_total | reporter=destination,namespace=shop,pod=meshed-1-a,response_code=200 | 5
+http_requests_total | namespace=shop,pod=meshed-1-a,code=200,path=/healthz | 9
+nginx_ingress_controller_requests | namespace=shop,service=web,ingress=a,status=200,path=/healthz | 6
+";
+
+#[test]
+fn rates_and_counts_say_who_may_have_sent_the_requests() {
+    let store = Store::start();
+    store.write(store.table(PATHS));
+    let client = store.client();
+    insta::assert_snapshot!(store.read_some(&client, |_| true), @r"
+    shop grpc-1: errors 0.00, probeRequests 1.00, requests 3.00
+    shop meshed-1: errors 0.00, requests 5.00, sidecarRequests 5.00
+    shop operated-1: errors 0.00, probeRequests 3.00, requests 4.00, requestsWithoutPath 1.00
+    shop service/web: errors 0.00, requests 6.00
+    shop spring-1: errors 1.00, probeRequests 8.00, requests 15.00, requestsWithPath 4.00, requestsWithoutPath 2.00
+    shop traced-1: errors 0.00, probeRequests 1.00, requests 1.00
+    ");
+    let (namespaces, mut reader) = (namespaces(), CountReader::default());
+    let counts = reader.read(
+        &client,
+        (&namespaces, &namespaces),
+        Seconds(60),
+        store.range.end,
+    );
+    let series = store.runtime.block_on(counts).unwrap().remove(0).series;
+    let of_spring = series.iter().filter(|one| one.controller == "spring-1");
+    let sorts = of_spring.map(|one| format!("{} {:?}", one.metric.count, one.metric.requester));
+    assert_eq!(
+        Vec::from_iter(BTreeSet::from_iter(sorts)),
+        [
+            "failed Probe",
+            "rejected Anyone",
+            "succeeded Probe",
+            "succeeded UserOrProbe"
+        ]
+    );
+}
+
+#[test]
+fn an_ingress_nginx_that_labels_by_host_drops_unknown_hosts() {
+    let store = Store::start();
+    let client = store.client();
+    for (row, expected) in [
+        ("http_requests_total | pod=web-1-a | 1", false),
+        ("nginx_ingress_controller_build_info | pod=a | 1", true),
+        (
+            "nginx_ingress_controller_requests | ingress=a,host=a.test | 1",
+            true,
+        ),
+        ("nginx_ingress_controller_requests | ingress=a | 1", false),
+    ] {
+        store.write(store.table(row));
+        let asking = client.drops_unknown_hosts(store.range.end);
+        assert_eq!(store.runtime.block_on(asking), Ok(expected), "{row}");
+    }
 }

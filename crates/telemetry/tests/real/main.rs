@@ -6,6 +6,9 @@
 )]
 
 mod instrumentations;
+mod replicas;
+mod spring;
+mod victoriametrics;
 
 use futures::FutureExt as _;
 use regraft_model::measure::{Metric, Sample, Series};
@@ -56,9 +59,14 @@ fn now() -> Range {
     }
 }
 
+/// The parts of the requests have a test of their own.
+fn is_whole(series: &&Series) -> bool {
+    !series.metric.is_part_of_requests()
+}
+
 /// The newest values, without the part of a controller's name that differs from run to run.
 fn newest(read: &[Series]) -> Vec<String> {
-    let told = read.iter().map(|series| {
+    let told = read.iter().filter(is_whole).map(|series| {
         let workload = series.controller.split('-').next().unwrap();
         let (_, value) = series.values.last().unwrap();
         format!("{workload} {} {:.1}", series.metric, value)
@@ -342,7 +350,7 @@ fn read_yesterday(runtime: &Runtime, prometheus: &Prometheus) {
     let mut history = prometheus.history(shop(), range);
     let read = runtime.block_on(history.next()).unwrap().unwrap();
     assert_eq!(runtime.block_on(history.next()), Ok(None));
-    let told = read.iter().map(|series| {
+    let told = read.iter().filter(is_whole).map(|series| {
         let values = series.values.iter().map(|(_, value)| format!("{value:.2}"));
         let mut values: Vec<_> = values.collect();
         values.dedup();
