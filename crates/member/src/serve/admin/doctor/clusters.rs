@@ -59,6 +59,7 @@ pub(super) async fn connections(member: &Member, view: &View) -> Vec<Check> {
     let rows =
         crate::serve::admin::clusters::clusters(member, view, &wire::ListRequest::default()).await;
     let mut checks = Vec::from_iter(rows.iter().flat_map(of_cluster));
+    checks.extend(super::metrics::shared_tags(member, view));
     checks.extend(applications(view));
     checks
 }
@@ -172,16 +173,21 @@ fn of_cluster(row: &ClusterDocument) -> Vec<Check> {
     ]
 }
 
-/// regraft's rights in each cluster that this member works in.
+/// regraft's rights in each cluster that this member works in, and what only its connection to the metrics shows.
 pub(super) async fn rights(member: &Member, view: &View) -> Vec<Check> {
     let own = view
         .assignments
         .values()
         .filter(|held| held.member == member.config.member);
     let clusters = BTreeSet::from_iter(own.map(|held| &held.target.cluster));
-    let checks = clusters
-        .into_iter()
-        .map(|cluster| rights_in(member, view, cluster));
+    let checks = clusters.into_iter().map(|cluster| async move {
+        let (mut checks, hosts) = tokio::join!(
+            rights_in(member, view, cluster),
+            super::metrics::unknown_hosts(member, cluster)
+        );
+        checks.extend(hosts);
+        checks
+    });
     futures::future::join_all(checks).await.concat()
 }
 

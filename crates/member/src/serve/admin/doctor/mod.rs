@@ -4,6 +4,7 @@
 
 mod clusters;
 mod coverage;
+mod metrics;
 mod outside;
 
 use super::caller::Caller;
