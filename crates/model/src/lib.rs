@@ -48,6 +48,7 @@ pub mod packed;
 pub mod parked;
 pub mod plan;
 pub mod playbook;
+pub mod probes;
 pub mod problem;
 pub mod proposal;
 pub mod quantity;

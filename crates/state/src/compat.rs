@@ -76,6 +76,8 @@ pub enum Feature {
     Rewrites,
     /// Failing synthetic checks are an impact, and routes list their hosts and paths.
     Checks,
+    /// Statuses say which services are idle, and which hosts a route serves.
+    Users,
 }
 
 impl Feature {
@@ -89,7 +91,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | Rewrites | Checks | Rebuilds => SIGHT_FORMAT,
+            Sight | Rewrites | Checks | Rebuilds | Users => SIGHT_FORMAT,
         }
     }
 }

@@ -33,6 +33,8 @@ mod prometheus;
 mod query;
 mod range;
 pub mod received;
+mod replicas;
+mod requesters;
 mod resource;
 mod service_proxy;
 mod source;

@@ -24,6 +24,7 @@ pub(crate) mod tree;
 mod trouble;
 mod unsettled;
 mod untried;
+mod users;
 mod verified;
 
 pub use objects::ObjectHealth;

@@ -39,6 +39,7 @@ mod operations;
 mod order;
 mod outages;
 mod parked;
+mod probes;
 mod proposals;
 mod reads;
 mod redaction;

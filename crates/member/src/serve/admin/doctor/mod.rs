@@ -5,6 +5,7 @@
 mod clusters;
 mod coverage;
 mod empty_lists;
+mod metrics;
 mod outside;
 
 use super::caller::Caller;
