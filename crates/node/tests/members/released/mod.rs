@@ -3,6 +3,7 @@
 
 mod answers;
 mod followed;
+mod history;
 mod records;
 
 use self::answers::compare;
@@ -35,6 +36,7 @@ const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 const FIRST: &str = "70a775f";
 const SECOND: &str = "ed6f6503";
 const THIRD: &str = "ed48593d";
+const FOURTH: &str = "626f6669";
 /// Decisions after this time are those of today's member.
 const SECOND_KILLED_AT: &str = "2026-12-26T19:13";
 /// The cluster of members that they ran as.
