@@ -7,7 +7,8 @@ use clap::ValueEnum;
 
 use super::{
     Deployer, Prepared, alertmanager, blackbox, builder, controlplane, counterparts, dashboard,
-    gitea, helm, node, opensearch, packages, prometheus, receivers, released, rocksdb, sops, spring, sshd,
+    gitea, helm, node, opensearch, packages, prometheus, receivers, released, rocksdb, sops,
+    spring, sshd,
 };
 use crate::workspace::Workspace;
 

@@ -166,8 +166,8 @@ fn a_doubtful_impact_counts_only_with_an_incident_and_a_fading_one_never() {
 
 #[test]
 fn what_regraft_cannot_see_is_never_healthy_and_a_known_failure_stays_one() {
-    let losses: [(fn(&mut View), &str); 3] = [
-        (lose_metrics, "not seen: run 'reboot'"),
+    let losses = [
+        (lose_metrics as fn(&mut View), "not seen: run 'reboot'"),
         (lose_majority, "cannot reach a majority"),
         (lose_member, "has not reported yet"),
     ];

@@ -199,11 +199,11 @@ fn thread(name: String, work: impl FnOnce() + Send + 'static) -> Result<(), Fail
 
 impl Git {
     /// Queues work; gives it back when there is no room.
-    pub(super) fn ask(&self, work: Work) -> Result<(), Work> {
+    pub(super) fn ask(&self, work: Work) -> Result<(), Box<Work>> {
         self.queue
             .try_send(Box::new(work))
             .map_err(|error| match error {
-                mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work) => *work,
+                mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work) => work,
             })
     }
 

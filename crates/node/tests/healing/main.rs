@@ -8,8 +8,8 @@
 
 mod admission;
 mod backtest;
-mod checks;
 mod blind_spots;
+mod checks;
 mod datadog;
 mod disks;
 mod kyverno;

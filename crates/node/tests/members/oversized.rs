@@ -50,6 +50,7 @@ fn folder_of(files: &[(impl AsRef<Path>, impl AsRef<[u8]>)]) -> tempfile::TempDi
 }
 
 #[track_caller]
+#[expect(clippy::print_stdout, reason = "times are shown, never asserted")]
 fn check_refusal(folder: &Path, arguments: &[&str], file: &str, reason: &str) {
     let watch = Stopwatch::start();
     let output = Command::new("sh")

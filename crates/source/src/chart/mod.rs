@@ -2,7 +2,7 @@
 
 pub(crate) mod archive;
 pub(crate) mod entries;
-mod folder;
+pub(crate) mod folder;
 pub(crate) mod index;
 pub(crate) mod oci;
 

@@ -313,6 +313,20 @@ pub struct ForgetClusterRequest {
     pub cluster: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RetireSourceRequest {
+    /// The only application that loses the source; empty for all.
+    #[prost(string, tag = "1")]
+    pub application: ::prost::alloc::string::String,
+    /// `metrics`, `git`, `cluster` or `deployer`.
+    #[prost(string, tag = "2")]
+    pub source: ::prost::alloc::string::String,
+    /// Its cluster, or for `git` its repository.
+    #[prost(string, tag = "3")]
+    pub place: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub reason: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TakeOverRequest {
     /// Id of the other installation.
     #[prost(string, tag = "1")]
@@ -1336,6 +1350,28 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("regraft.admin.v1.Admin", "ForgetCluster"));
             self.inner.unary(req, path, codec).await
         }
+        /// Says that a lost source of evidence will not come back, so that regraft verifies without it.
+        pub async fn retire_source(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RetireSourceRequest>,
+        ) -> std::result::Result<tonic::Response<super::Accepted>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/regraft.admin.v1.Admin/RetireSource",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("regraft.admin.v1.Admin", "RetireSource"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Says that another installation is gone for good: this one goes on under its id, with what it has in the clusters.
         pub async fn take_over(
             &mut self,
@@ -1564,6 +1600,11 @@ pub mod admin_server {
         async fn forget_cluster(
             &self,
             request: tonic::Request<super::ForgetClusterRequest>,
+        ) -> std::result::Result<tonic::Response<super::Accepted>, tonic::Status>;
+        /// Says that a lost source of evidence will not come back, so that regraft verifies without it.
+        async fn retire_source(
+            &self,
+            request: tonic::Request<super::RetireSourceRequest>,
         ) -> std::result::Result<tonic::Response<super::Accepted>, tonic::Status>;
         /// Says that another installation is gone for good: this one goes on under its id, with what it has in the clusters.
         async fn take_over(
@@ -2984,6 +3025,51 @@ pub mod admin_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ForgetClusterSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/regraft.admin.v1.Admin/RetireSource" => {
+                    #[allow(non_camel_case_types)]
+                    struct RetireSourceSvc<T: Admin>(pub Arc<T>);
+                    impl<
+                        T: Admin,
+                    > tonic::server::UnaryService<super::RetireSourceRequest>
+                    for RetireSourceSvc<T> {
+                        type Response = super::Accepted;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RetireSourceRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::retire_source(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RetireSourceSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -4,8 +4,8 @@ use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
     ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
-    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySourceAndPlace, ByTargetAndState,
-    Series,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySourceAndPlace,
+    ByTargetAndState, Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;

@@ -216,13 +216,21 @@ fn an_ended_outage_does_not_hide_a_small_harm() {
     }
 }
 
+fn of_users(count: Count) -> Counted {
+    Counted {
+        count,
+        proxy: String::new(),
+        requester: Requester::User,
+    }
+}
+
 /// An hour of scrapes, from the release on.
 fn points(counts: impl Fn(f64) -> Vec<(Count, f64)>) -> Vec<Point> {
     let mut points = Vec::new();
     for second in (0..3600_i32).step_by(15) {
         let mut point = Point::empty(at(second.into()), Seconds(5));
         for (count, value) in counts(f64::from(second)) {
-            point.add(count, value);
+            point.add(&of_users(count), value);
         }
         points.push(point.following(&points));
     }
@@ -324,8 +332,8 @@ fn the_failures_in_a_long_scrape_say_when_they_likely_began() {
     for second in (0..900).step_by(60) {
         let failed = if second >= 600 { 120.0 } else { 0.0 };
         let mut point = Point::empty(at(second), Seconds(5));
-        point.add(Count::Succeeded, 1200.0 - failed);
-        point.add(Count::Failed, failed);
+        point.add(&of_users(Count::Succeeded), 1200.0 - failed);
+        point.add(&of_users(Count::Failed), failed);
         points.push(point.following(&points));
     }
     let decline = &compare::answers(&points, &[])[0];
