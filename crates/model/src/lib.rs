@@ -8,6 +8,7 @@
 //! This crate holds only data, accessors and the sanitising of untrusted text. It makes no decisions and performs
 //! no I/O.
 
+pub mod ability;
 pub mod access;
 pub mod admission;
 pub mod alerts;

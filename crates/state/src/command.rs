@@ -8,6 +8,7 @@
 use crate::memo::MemoWrite;
 use crate::operation::Operation;
 use crate::record::{Baseline, Confirmation, Subject};
+use regraft_model::ability::{Ability, Condition};
 use regraft_model::config::Fleet;
 use regraft_model::details::Detail;
 use regraft_model::diagnosis::Diagnosis;
@@ -245,6 +246,13 @@ pub enum Command {
         application: ApplicationName,
         /// Fence of the request.
         fence: Fence,
+    },
+    /// A member reports what it can and cannot do, or the leader deletes the reports of a removed member. Since format 6.
+    ReportAbilities {
+        /// The member.
+        member: MemberId,
+        /// Its new conditions; an absent one withdraws the report.
+        changes: Vec<(Ability, Option<Condition>)>,
     },
     /// A member writes or deletes a memo. Known since format 3.
     WriteMemo(MemoWrite),

@@ -70,6 +70,8 @@ pub enum Feature {
     Rerouting,
     /// Statuses list the sources that give no evidence, and operators retire sources.
     Sight,
+    /// Members report the abilities that they lack.
+    Abilities,
 }
 
 impl Feature {
@@ -83,7 +85,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight => SIGHT_FORMAT,
+            Sight | Abilities => SIGHT_FORMAT,
         }
     }
 }

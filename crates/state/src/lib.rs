@@ -13,6 +13,7 @@
 //! lock scopes, and exclude each other. Operations are too frequent to audit.
 //! It reads no clock (time is in the entry), no randomness and no hash order; it never writes the store itself.
 
+pub mod abilities;
 pub mod audit;
 mod bad_versions;
 pub mod baseline;

@@ -261,6 +261,9 @@ fn execute(transaction: &mut Transaction<'_>, command: Command) -> Result<Respon
         Command::ConfirmDelete(confirmation) => people::confirm_delete(transaction, confirmation),
         Command::Retired { target } => git::retired(transaction, &target),
         Command::SyncNow { application } => people::sync_now(transaction, application),
+        Command::ReportAbilities { member, changes } => {
+            crate::abilities::report(transaction, member, changes)
+        }
         Command::WriteMemo(write) => memo::write(transaction, write),
         Command::RecordDiscovered { put, removed } => {
             crate::discovered::record(transaction, &put, &removed)

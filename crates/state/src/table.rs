@@ -2,8 +2,9 @@
 //! [`crate::stored`].
 
 use crate::record::Subject;
+use regraft_model::ability::Ability;
 use regraft_model::id::{
-    ApplicationName, ClusterName, IncidentId, LockScope, RepositoryName, TargetKey,
+    ApplicationName, ClusterName, IncidentId, LockScope, MemberId, RepositoryName, TargetKey,
 };
 use regraft_model::source::TreeId;
 
@@ -45,6 +46,8 @@ pub mod prefix {
     pub const DISCOVERED: &str = "discovered/";
     /// The time of a target's first report, by target; since format 4.
     pub const WATCHED: &str = "watched/";
+    /// [`crate::abilities::AbilityReport`] by member and ability; since format 6.
+    pub const ABILITIES: &str = "abilities/";
     /// [`crate::record::SyncRequest`] by application.
     pub const SYNCS: &str = "syncs/";
     /// [`crate::record::Baseline`] by application, workload, cluster and metric.
@@ -166,6 +169,11 @@ pub(crate) fn release(target: &TargetKey, number: u64) -> String {
 
 pub(crate) fn bad_version(version: &regraft_model::version::Version) -> String {
     format!("{}{}/{version}", prefix::BAD_VERSIONS, version.artifact)
+}
+
+pub(crate) fn ability(member: MemberId, ability: &Ability) -> String {
+    let Ability { kind, subject } = ability;
+    format!("{}{member}/{kind}/{subject}", prefix::ABILITIES)
 }
 
 pub(crate) fn memo(key: &str) -> String {

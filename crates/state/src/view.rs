@@ -4,6 +4,7 @@
 mod restricted;
 pub mod sessions;
 
+use crate::abilities::AbilityReport;
 use crate::record::{
     Assignment, AuditEntry, Baseline, Closed, ClusterIdentity, Configuration, Confirmation, Head,
     Lock, Retiring, Subject, Suspension, SyncRequest, Veto,
@@ -11,10 +12,11 @@ use crate::record::{
 use crate::store::{Read, ReadError, Walk, Write};
 use crate::table::{self, prefix, target_of};
 use regraft_model::Fleet;
+use regraft_model::ability::Ability;
 use regraft_model::config::Application;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::id::{
-    ApplicationName, ClusterName, Fence, IncidentId, RepositoryName, TargetKey,
+    ApplicationName, ClusterName, Fence, IncidentId, MemberId, RepositoryName, TargetKey,
 };
 use regraft_model::incident::Incident;
 use regraft_model::source::TreeId;
@@ -24,7 +26,7 @@ use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
 /// The tables of a view. It omits the large ones: baselines, releases, the audit chain and the data of sessions.
-pub const TABLES: [&str; 16] = [
+pub const TABLES: [&str; 17] = [
     prefix::BAD_VERSIONS,
     prefix::STAGED,
     prefix::HEADS,
@@ -41,6 +43,7 @@ pub const TABLES: [&str; 16] = [
     prefix::RETIRING,
     prefix::SYNCS,
     prefix::DISCOVERED,
+    prefix::ABILITIES,
 ];
 
 /// A typed mirror of the state.
@@ -60,6 +63,8 @@ pub struct View {
     pub staged: BTreeMap<RepositoryName, BTreeMap<ApplicationName, crate::staging::Staged>>,
     /// Cluster identities.
     pub clusters: BTreeMap<ClusterName, ClusterIdentity>,
+    /// The abilities that a member lacks, with the reports of all members about them.
+    pub abilities: BTreeMap<Ability, BTreeMap<MemberId, AbilityReport>>,
     /// The member of each target.
     pub assignments: BTreeMap<TargetKey, Assignment>,
     /// The status of each target.
@@ -258,6 +263,7 @@ impl View {
             prefix::CLUSTERS => {
                 self.clusters.insert(rest.into(), decode(key, value)?);
             }
+            prefix::ABILITIES => self.put_ability(decode(key, value)?),
             prefix::ASSIGNMENTS => {
                 self.assignments
                     .insert(target_of(rest), decode(key, value)?);
@@ -321,6 +327,7 @@ impl View {
                 self.staged.remove(&RepositoryName::from(repository));
             }
             prefix::CLUSTERS => drop(self.clusters.remove(&ClusterName::from(rest))),
+            prefix::ABILITIES => self.delete_ability(&key),
             prefix::ASSIGNMENTS => drop(self.assignments.remove(&target_of(rest))),
             prefix::STATUSES => drop(self.statuses.remove(&target_of(rest))),
             prefix::INCIDENTS => drop(self.incidents.remove(&IncidentId::from(rest))),

@@ -38,6 +38,7 @@ impl View {
             heads,
             configurations,
             clusters,
+            abilities,
             assignments,
             statuses,
             incidents,
@@ -55,6 +56,8 @@ impl View {
         } = self;
         *is_restricted = true;
         staged.clear();
+        // They name the clusters and the repositories of all teams.
+        abilities.clear();
         let (mut targets, mut repositories) = (BTreeSet::new(), BTreeSet::new());
         let mut keeps = |application: &mut Application| {
             let mut seen = std::mem::take(&mut application.clusters);
