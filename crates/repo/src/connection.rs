@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// What a server says beside the protocol (`remote: ...`) is kept up to here.
 const MAX_SAID_BYTES: usize = 4096;
@@ -81,6 +82,8 @@ pub(crate) struct Connection {
     pub(crate) abandoned: Abandoned,
     pub(crate) sent_chain: Arc<SentChain>,
     pub(crate) quick_poll: Arc<QuickPoll>,
+    /// Counts the reports of arriving objects.
+    pub(crate) progress: Arc<AtomicU64>,
 }
 
 /// What to bring home.
@@ -238,7 +241,10 @@ impl Connection {
                 self.trust(shown, host)
                     .map_err(|failure| notes.stop(failure))
             })
-            .transfer_progress(move |_| beat.mark() == Wanted::Yes)
+            .transfer_progress(move |_| {
+                self.progress.fetch_add(1, Ordering::Relaxed);
+                beat.mark() == Wanted::Yes
+            })
             .sideband_progress(move |text| {
                 notes.hear(text);
                 beat.mark() == Wanted::Yes

@@ -37,6 +37,7 @@ mod links;
 mod ls_refs;
 mod message;
 mod pinned;
+mod probe;
 mod push;
 mod refusal;
 mod removal;

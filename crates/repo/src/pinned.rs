@@ -56,6 +56,7 @@ impl Remote {
             abandoned: hanging.0.clone(),
             sent_chain: Arc::default(),
             quick_poll: Arc::default(),
+            progress: Arc::default(),
         })))
     }
 

@@ -56,6 +56,7 @@ impl Repository {
                 abandoned: Abandoned::default(),
                 sent_chain: Arc::default(),
                 quick_poll: Arc::default(),
+                progress: Arc::default(),
             }),
             store,
             proposals: Heads::new(),
@@ -86,6 +87,7 @@ impl Repository {
             abandoned: self.connection.abandoned.clone(),
             sent_chain: Arc::clone(&self.connection.sent_chain),
             quick_poll: Arc::clone(&self.connection.quick_poll),
+            progress: Arc::clone(&self.connection.progress),
         });
         Ok(())
     }

@@ -5,6 +5,7 @@ mod commit;
 mod default_config;
 mod history;
 mod http;
+mod probe;
 mod read;
 mod read_links;
 mod refused;

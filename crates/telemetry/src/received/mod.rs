@@ -147,6 +147,12 @@ impl Received {
         refused
     }
 
+    /// When any sender was last heard.
+    #[must_use]
+    pub fn heard_at(&self) -> Option<Timestamp> {
+        self.heard.values().max().copied()
+    }
+
     /// How many senders were heard lately.
     #[must_use]
     pub fn senders(&self, now: Timestamp) -> usize {
