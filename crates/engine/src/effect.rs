@@ -2,6 +2,7 @@
 
 use crate::event::ProposalId;
 use crate::logs::LogRequest;
+use regraft_model::ability::{Ability, AbilityKind};
 use regraft_model::admission::AdmissionRequest;
 use regraft_model::apply::{ActRequest, ApplyRequest, KindVersion};
 use regraft_model::config::MetricsSpec;
@@ -187,6 +188,13 @@ pub enum Effect {
         /// The pods.
         pods: Vec<regraft_model::apply::PodToReplace>,
     },
+    /// Try whether this member has an ability. It changes nothing outside the member. Answered by `Probed`, with an error if it hangs.
+    Probe(Box<Probe>),
+    /// Make another member the leader, if this one still leads. Not answered, but `Role` changes.
+    HandOver {
+        /// The next leader.
+        to: MemberId,
+    },
     /// Log a message. Not answered.
     Say {
         /// The severity.
@@ -214,6 +222,47 @@ pub struct BuildRequest {
     pub application: Application,
     /// The revision to build.
     pub revision: Revision,
+}
+
+/// The trial of one ability, with all that the edge needs for it.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Probe {
+    /// Write to the data folder.
+    Disk,
+    /// Connect to a cluster, and list a pod.
+    Cluster {
+        /// Cluster.
+        cluster: ClusterName,
+        /// Name of its credentials in the member's configuration.
+        credentials: String,
+    },
+    /// Fetch the tracked branch into the clone.
+    Fetch(RepositoryName),
+    /// Begin a push, and send nothing.
+    Push(RepositoryName),
+    /// Read from the API of the repository's Git host.
+    GitHost(RepositoryName),
+    /// Get an answer from the source of a cluster's metrics.
+    Metrics {
+        /// Cluster.
+        cluster: ClusterName,
+        /// The source.
+        spec: MetricsSpec,
+    },
+}
+
+impl Probe {
+    /// The ability that it tries.
+    pub fn ability(&self) -> Ability {
+        match self {
+            Self::Disk => Ability::DISK,
+            Self::Cluster { cluster, .. } => Ability::new(AbilityKind::Cluster, cluster),
+            Self::Fetch(repository) => Ability::new(AbilityKind::Fetch, repository),
+            Self::Push(repository) => Ability::new(AbilityKind::Push, repository),
+            Self::GitHost(repository) => Ability::new(AbilityKind::GitHost, repository),
+            Self::Metrics { cluster, .. } => Ability::new(AbilityKind::Metrics, cluster),
+        }
+    }
 }
 
 /// The severity of a log message.

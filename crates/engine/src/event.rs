@@ -2,6 +2,7 @@
 
 use crate::effect::BuildRequest;
 use crate::logs::{LogError, LogRequest, Tail};
+use regraft_model::ability::Ability;
 use regraft_model::admission::{AdmissionRequest, Objection};
 use regraft_model::apply::{ActOutcome, ApplyOutcome, ClusterEvent};
 use regraft_model::config::MetricsSpec;
@@ -250,6 +251,13 @@ pub enum Event {
         /// The branch, none for a tag, or the error chain.
         outcome: Result<Option<BranchName>, String>,
     },
+    /// The answer to [`crate::Effect::Probe`], or the result of a probe that the edge made by itself.
+    Probed {
+        /// The ability that was tried.
+        ability: Ability,
+        /// The error chain, if the probe failed or took too long.
+        outcome: Result<(), String>,
+    },
     /// Time has passed. Comes at least once a second.
     Tick,
 }
@@ -261,7 +269,7 @@ pub struct Role {
     pub leader: Option<MemberId>,
     /// The members.
     pub members: Vec<MemberId>,
-    /// By the leader only: milliseconds since each other member answered.
+    /// By the leader only: milliseconds since each other member answered, or since its log stalled if that is longer.
     pub silent_ms: BTreeMap<MemberId, u64>,
     /// The last proof that this member's state is that of the majority (a linearizable read).
     pub confirmed: Option<Proof>,

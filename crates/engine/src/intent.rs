@@ -1,6 +1,8 @@
 //! The purpose of a proposal. At most one proposal is in flight for each intent.
 
-use regraft_model::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
+use regraft_model::{
+    ApplicationName, ClusterName, IncidentId, MemberId, RepositoryName, TargetKey,
+};
 use std::fmt;
 
 /// The purpose of a proposal. It is the subject of the log line if the proposal fails.
@@ -18,6 +20,8 @@ pub(crate) enum Intent {
     Discovered,
     /// Assign targets to members.
     Assign,
+    /// Report the abilities of a member.
+    Abilities(MemberId),
     /// Give an incident to another member.
     Executor(IncidentId),
     /// Register a cluster.
@@ -47,6 +51,7 @@ impl fmt::Display for Intent {
             Intent::RemoteAsked(application) => write!(f, "asked/{application}"),
             Intent::Discovered => f.write_str("discovered"),
             Intent::Assign => f.write_str("assign"),
+            Intent::Abilities(member) => write!(f, "abilities/{member}"),
             Intent::Executor(incident) => write!(f, "executor/{incident}"),
             Intent::Cluster(cluster) => write!(f, "cluster/{cluster}"),
             Intent::Report(target) => write!(f, "report/{target}"),

@@ -36,6 +36,7 @@ pub mod planted;
 #[cfg(not(feature = "planted"))]
 mod planted;
 mod preconditions;
+mod probes;
 mod proposal;
 pub mod pull_requests;
 mod query;
@@ -50,7 +51,7 @@ mod unpruned;
 pub use assess::ObjectHealth;
 pub use assess::rerun;
 pub use assess::tree::TreeNode;
-pub use effect::{BuildRequest, Effect, Level};
+pub use effect::{BuildRequest, Effect, Level, Probe};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};
 pub use fleet::SILENT_MS;
 pub use metrics::{LOOKS_AN_INTERVAL, SHARES_A_MINUTE, SURVEY_INTERVALS, Scope, ServiceMetrics};
@@ -75,6 +76,7 @@ use member::MemberState;
 use metrics::Metrics;
 use outbox::Outbox;
 use planted::Bug;
+use probes::Prober;
 use reconcile::TargetParts;
 use regraft_model::proposal::BranchTemplate;
 use regraft_model::{
@@ -128,6 +130,7 @@ pub struct Engine {
     state: MemberState,
     sources: Sources,
     leader: Leader,
+    prober: Prober,
     discovery: alongside::Discovery,
     cache: Cache,
     metrics: Metrics,
@@ -148,6 +151,7 @@ impl Engine {
             state: MemberState::new(settings.member),
             sources: Sources::new(settings.repositories),
             leader: Leader::new(settings.installation),
+            prober: Prober::default(),
             discovery: alongside::Discovery::default(),
             cache: Cache::default(),
             metrics: Metrics::default(),
@@ -164,11 +168,13 @@ impl Engine {
     /// `now` is this member's own clock; when that was set, [`Event::ClockSet`] has to come with it.
     pub fn on(&mut self, events: impl IntoIterator<Item = Event>, now: Timestamp) -> Vec<Effect> {
         for event in events {
+            self.prober.note_event(&self.state, now, &event, &self.out);
             self.route(now, event);
         }
         self.out.queue.closed.clear();
         self.out.queue.searched.clear();
         self.decide(now);
+        self.prober.note_effects(now, &self.out.effects);
         std::mem::take(&mut self.out.effects)
     }
 
@@ -243,6 +249,16 @@ impl Engine {
         }
         self.metrics
             .exchange(&self.state, &self.sources, now, &mut self.out);
+        if is_tick {
+            self.probe(now);
+        }
+    }
+
+    fn probe(&mut self, now: Timestamp) {
+        let mut prober = std::mem::take(&mut self.prober);
+        let (facts, _, out) = self.lend(now);
+        prober.advance(facts, out);
+        self.prober = prober;
     }
 
     /// In a large fleet, a resync waits a moment. New heads and their files do not wait for it, nor does a new configuration.

@@ -48,6 +48,8 @@ pub enum Bug {
     MovedIsGone,
     /// A kind that cannot be seen counts as listed.
     UnseenIsListed,
+    /// A sick member keeps its targets, its incidents and the lead.
+    SickKeepsWork,
     /// A lost cluster counts as it was last seen.
     LostIsReady,
     /// While a source of metrics fails, its last values count as new.

@@ -1,6 +1,7 @@
-//! The leader assigns every target to a live member, and balances the load.
+//! The leader assigns every target to a live member that can work on it, and balances the load.
 
 use super::Sources;
+use super::fitness::Fitness;
 use crate::{Intent, MemberState, Outbox};
 use regraft_model::{ClusterName, MemberId, TargetKey, Timestamp};
 use regraft_state::command::Command;
@@ -17,18 +18,28 @@ const MANY_CLUSTERS: usize = 4;
 /// The number of targets of each live member.
 type Load = BTreeMap<MemberId, usize>;
 
-pub(crate) fn assign_targets(
+/// Which targets without an open incident may move to even the load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rebalancing {
+    AnyTarget,
+    /// None in a cluster where a failure is being confirmed, because a move would start `confirmFor` again. It holds once a member
+    /// has been sick: that member may well recover at such a time.
+    SparesFailures,
+}
+
+pub(super) fn assign_targets(
     state: &MemberState,
     sources: &Sources,
+    fitness: &Fitness<'_>,
+    rebalancing: Rebalancing,
     now: Timestamp,
     out: &mut Outbox,
 ) {
-    let alive = state.alive(now);
-    if alive.is_empty() {
+    if fitness.alive.is_empty() {
         return;
     }
     let desired = desired_targets(state, sources);
-    let grants = grants(state, sources, now, &desired, &alive);
+    let grants = grants(state, sources, fitness, rebalancing, now, &desired);
     // Revoking needs every configuration to be read, and a settled leader: a brief one may track other repositories than the
     // rest.
     let may_revoke = state.has_settled(now) && are_all_heads_read(state, sources);
@@ -50,10 +61,12 @@ pub(crate) fn assign_targets(
 fn grants(
     state: &MemberState,
     sources: &Sources,
+    fitness: &Fitness<'_>,
+    rebalancing: Rebalancing,
     now: Timestamp,
     desired: &BTreeSet<TargetKey>,
-    alive: &BTreeSet<MemberId>,
 ) -> Vec<(TargetKey, MemberId)> {
+    let alive = &fitness.alive;
     let clusters: usize = sources.fleets().map(|fleet| fleet.clusters.len()).sum();
     let by_cluster = clusters >= MANY_CLUSTERS * alive.len();
     let mut load: Load = alive.iter().map(|id| (*id, 0)).collect();
@@ -64,7 +77,9 @@ fn grants(
             .assignments
             .get(target)
             .map(|assignment| assignment.member);
-        let Some(member) = owner.filter(|member| alive.contains(member)) else {
+        let stays =
+            |member: &MemberId| alive.contains(member) && !fitness.must_leave(target, *member);
+        let Some(member) = owner.filter(stays) else {
             unassigned.push(target);
             continue;
         };
@@ -73,7 +88,20 @@ fn grants(
         assigned.push((target, member));
     }
     if unassigned.is_empty() && state.has_settled(now) {
-        return rebalance(state, assigned, &load, by_cluster);
+        let spared: BTreeSet<ClusterName> = match rebalancing {
+            Rebalancing::AnyTarget => BTreeSet::new(),
+            Rebalancing::SparesFailures => {
+                let all = assigned.iter();
+                let confirming = all.filter(|(key, by)| fitness.is_confirming_failure(key, *by));
+                confirming.map(|(key, _)| key.cluster.clone()).collect()
+            }
+        };
+        let may_move = |target: &TargetKey, to: MemberId| {
+            state.open_incident(&target.application).is_none()
+                && !spared.contains(&target.cluster)
+                && fitness.is_fit_for(to, target)
+        };
+        return rebalance(assigned, &load, by_cluster, may_move);
     }
     if by_cluster {
         unassigned.sort_by_key(|target| &target.cluster);
@@ -83,10 +111,12 @@ fn grants(
         .into_iter()
         .take(MAX_GRANTS)
         .filter_map(|target| {
-            let host = hosts
-                .get(&target.cluster)
-                .filter(|member| by_cluster && load[member] < share);
-            let member = *host.or_else(|| load.keys().min_by_key(|member| load[member]))?;
+            let fittest = fitness.fittest_for(target);
+            let host = hosts.get(&target.cluster).copied();
+            let host =
+                host.filter(|host| by_cluster && fittest.contains(host) && load[host] < share);
+            let idlest = || fittest.iter().copied().min_by_key(|member| load[member]);
+            let member = host.or_else(idlest)?;
             *load.entry(member).or_default() += 1;
             hosts.insert(&target.cluster, member);
             Some((target.clone(), member))
@@ -94,30 +124,32 @@ fn grants(
     grants.collect()
 }
 
-/// Moves half the difference from the busiest member to the idlest. The next resync goes on from there.
+/// Moves half the difference from the busiest member to the idlest one that can take any of it. The next resync goes on from there.
 fn rebalance(
-    state: &MemberState,
     mut assigned: Vec<(&TargetKey, MemberId)>,
     load: &Load,
     by_cluster: bool,
+    may_move: impl Fn(&TargetKey, MemberId) -> bool,
 ) -> Vec<(TargetKey, MemberId)> {
-    let least = load.iter().min_by_key(|(_, count)| **count);
-    let most = load.iter().max_by_key(|(_, count)| **count);
-    let (Some((least, low)), Some((most, high))) = (least, most) else {
+    let Some((&busiest, &high)) = load.iter().max_by_key(|(_, count)| **count) else {
         return Vec::new();
     };
-    let count = ((high - low) / 2).min(MAX_MOVES);
-    if by_cluster && count > 0 {
+    let mut idler = Vec::from_iter(load.iter().filter(|(_, count)| high - **count > 1));
+    idler.sort_by_key(|(_, count)| **count);
+    assigned.retain(|(_, member)| *member == busiest);
+    if by_cluster && !idler.is_empty() {
         assigned.sort_by_key(|(target, _)| &target.cluster);
     }
-    // A target with an open incident does not move.
-    let movable = assigned.into_iter().filter(|(target, member)| {
-        member == most && state.open_incident(&target.application).is_none()
-    });
-    movable
-        .take(count)
-        .map(|(target, _)| (target.clone(), *least))
-        .collect()
+    for (&to, &low) in idler {
+        let targets = assigned.iter().map(|(target, _)| *target);
+        let movable = targets.filter(|target| may_move(target, to));
+        let moved = movable.take(((high - low) / 2).min(MAX_MOVES));
+        let moves = Vec::from_iter(moved.map(|target| (target.clone(), to)));
+        if !moves.is_empty() {
+            return moves;
+        }
+    }
+    Vec::new()
 }
 
 fn are_all_heads_read(state: &MemberState, sources: &Sources) -> bool {

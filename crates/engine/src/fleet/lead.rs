@@ -1,12 +1,14 @@
-//! The leader's work: polls remotes, records heads and configurations, and assigns targets.
+//! The leader's work: polls remotes, records heads and configurations, and assigns targets. A sick leader hands it over.
 
 use super::Sources;
-use super::assign::assign_targets;
+use super::assign::{Rebalancing, assign_targets};
 use super::branches::Branches;
+use super::fitness::Fitness;
 use crate::{Effect, Intent, Level, MemberState, Outbox, READ_RETRY_MS, TrackedRepository, compat};
 use regraft_model::StepReason::{Committed, Proposing, Replanned};
 use regraft_model::git::Relation;
 use regraft_model::{MemberId, RepositoryName, Revision, Timestamp};
+use regraft_state::abilities::CHANGES_MAX;
 use regraft_state::command::{Command, HeadRelation, NewHead};
 use std::collections::BTreeSet;
 
@@ -15,6 +17,8 @@ use std::collections::BTreeSet;
 pub const SILENT_MS: u64 = 5000;
 /// Shortest interval between two polls, when people request syncs or forges report pushes.
 const MIN_POLL_MS: i64 = 1000;
+/// Pause before a sick leader tries another handover. Writes stop for the moment that each one takes.
+const HANDOVER_PAUSE_MS: u64 = 10_000;
 
 /// The state of the leader's work.
 #[derive(Debug)]
@@ -25,6 +29,9 @@ pub(crate) struct Leader {
     /// The live members at its last resync, and whether it had settled then.
     alive: BTreeSet<MemberId>,
     had_settled: bool,
+    rebalancing: Rebalancing,
+    /// When it last tried to hand the lead over, and to whom.
+    handed_over: Option<(Timestamp, MemberId)>,
 }
 
 impl Leader {
@@ -35,6 +42,8 @@ impl Leader {
             branches,
             alive: BTreeSet::new(),
             had_settled: false,
+            rebalancing: Rebalancing::AnyTarget,
+            handed_over: None,
         }
     }
 
@@ -65,9 +74,38 @@ impl Leader {
         acknowledge_sync_requests(state, sources, now, out);
         record_configurations(state, sources, now, out);
         forget_repositories(state, sources, now, out);
-        assign_targets(state, sources, now, out);
-        replace_executors(state, now, out);
+        forget_abilities(state, now, out);
+        let fitness = Fitness::new(state, sources, now);
+        if fitness.is_anybody_sick() {
+            self.rebalancing = Rebalancing::SparesFailures;
+        }
+        assign_targets(state, sources, &fitness, self.rebalancing, now, out);
+        replace_executors(state, &fitness, now, out);
         self.remove_branches(state, sources, now, out);
+        self.hand_over(state, &fitness, now, out);
+    }
+
+    /// Leaves the lead to a fitter member. A new leader waits until it knows which members are alive.
+    fn hand_over(
+        &mut self,
+        state: &MemberState,
+        fitness: &Fitness<'_>,
+        now: Timestamp,
+        out: &mut Outbox,
+    ) {
+        let is_recent = |(at, _): (Timestamp, _)| now.0.abs_diff(at.0) < HANDOVER_PAUSE_MS;
+        if !state.has_settled(now) || self.handed_over.is_some_and(is_recent) {
+            return;
+        }
+        // If a handover has failed, the next one goes to another member.
+        let tried = self.handed_over.map(|(_, to)| to);
+        let successors = fitness.successors_of_leader().into_iter();
+        if let Some(to) = successors.min_by_key(|id| Some(*id) == tried) {
+            self.handed_over = Some((now, to));
+            let message = format!("this member is sick, so it asks member {to} to lead");
+            out.log(Level::Warning, &format!("member/{}", state.member), message);
+            out.push(Effect::HandOver { to });
+        }
     }
 }
 
@@ -293,22 +331,35 @@ fn forget_repositories(state: &MemberState, sources: &Sources, now: Timestamp, o
     }
 }
 
-fn replace_executors(state: &MemberState, now: Timestamp, out: &mut Outbox) {
-    let alive = state.alive(now);
+/// Deletes the reports of removed members, which would otherwise page for ever.
+fn forget_abilities(state: &MemberState, now: Timestamp, out: &mut Outbox) {
+    let mut reporters = state.ability_reports().map(|report| report.member);
+    let removed = reporters.find(|member| !state.role.members.contains(member));
+    let Some(member) = removed.filter(|_| state.has_settled(now)) else {
+        return;
+    };
+    let reports = state
+        .ability_reports()
+        .filter(|report| report.member == member);
+    let changes = reports.map(|report| (report.ability.clone(), None));
+    let changes = changes.take(CHANGES_MAX).collect();
+    let command = Command::ReportAbilities { member, changes };
+    out.propose(now, Intent::Abilities(member), command);
+}
 
+/// Gives the incidents of dead and sick members to the fittest, preferably to one that works on the application.
+fn replace_executors(state: &MemberState, fitness: &Fitness<'_>, now: Timestamp, out: &mut Outbox) {
     for incident in state
         .incidents
         .values()
         .filter(|incident| incident.is_open())
     {
-        if alive.contains(&incident.executor) {
-            continue;
-        }
-        let holders = state.assignments.values().filter(|known| {
-            known.target.application == incident.application && alive.contains(&known.member)
-        });
-        let successor = holders.map(|known| known.member).next();
-        if let Some(member) = successor.or_else(|| alive.first().copied()) {
+        let successors = fitness.successors_of_executor(incident);
+        let mut holders = state
+            .assignments_of(&incident.application)
+            .map(|assignment| assignment.member);
+        let holder = holders.find(|member| successors.contains(member));
+        if let Some(member) = holder.or_else(|| successors.first().copied()) {
             let incident = incident.id.clone();
             let intent = Intent::Executor(incident.clone());
             out.propose(now, intent, Command::AssignExecutor { incident, member });

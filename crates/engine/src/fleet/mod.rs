@@ -3,6 +3,7 @@
 mod assign;
 mod branches;
 mod discovered;
+mod fitness;
 mod lead;
 mod neighbours;
 mod reading;
@@ -68,6 +69,19 @@ impl Sources {
             tracked: names.map(|name| (name, TrackedBranch::default())).collect(),
             repositories,
             ..Self::default()
+        }
+    }
+
+    /// The configured repositories, and those of other tools that this member may read.
+    pub(crate) fn repositories(&self) -> &[TrackedRepository] {
+        &self.repositories
+    }
+
+    /// A former leader polls no more, so only a probe shows that its last poll's error is over.
+    pub(crate) fn forget_failed_poll(&mut self, state: &MemberState, repository: &RepositoryName) {
+        let is_over = !state.is_leader() && self.at_head(state, repository).is_some();
+        if let Some(tracked) = self.tracked.get_mut(repository).filter(|_| is_over) {
+            tracked.unreadable = None;
         }
     }
 

@@ -1,6 +1,7 @@
-//! Routes the results of Git requests.
+//! Routes the results of Git requests and of probes.
 
 use crate::Engine;
+use regraft_model::ability::{Ability, AbilityKind};
 use regraft_model::git::CommitOutcome;
 use regraft_model::{ApplicationName, BranchName, IncidentId, TargetKey, Timestamp};
 
@@ -12,6 +13,9 @@ impl Engine {
         push: (&str, &BranchName),
         outcome: CommitOutcome,
     ) {
+        let outcome = self
+            .prober
+            .leave_push_to_peers(&self.state, now, id, outcome);
         let (facts, healer, out) = self.lend(now);
         let remediation = healer.remediation(id);
         if let Some(moved) = remediation
@@ -20,6 +24,15 @@ impl Engine {
             // Polls now, so that all members get the new head without delay.
             self.sources.poll_now(|repository| *repository == moved);
         }
+    }
+
+    pub(super) fn probed(&mut self, now: Timestamp, ability: Ability, outcome: Result<(), String>) {
+        if ability.kind == AbilityKind::Fetch && outcome.is_ok() {
+            let repository = ability.subject.as_str().into();
+            self.sources.forget_failed_poll(&self.state, &repository);
+        }
+        self.prober
+            .probed(&self.state, now, ability, outcome, &mut self.out);
     }
 
     /// New files may have kinds that no cluster is watched for yet.

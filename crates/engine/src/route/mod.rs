@@ -62,6 +62,7 @@ impl Engine {
                 self.discovery.branch_found(origin, outcome, out)
             }
             Event::Proposed { id, outcome } => self.proposed(now, id, outcome),
+            Event::Probed { ability, outcome } => self.probed(now, ability, outcome),
             Event::Pushed(repository) => sources.pushed(&repository, out),
             Event::Fetched {
                 repository,

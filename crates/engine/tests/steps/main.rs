@@ -47,6 +47,7 @@ mod rules;
 mod runbooks;
 mod scenarios;
 mod score;
+mod sick;
 mod sight;
 mod silences;
 mod slowness;
