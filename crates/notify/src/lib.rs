@@ -22,6 +22,7 @@ mod pages;
 mod plan;
 mod record;
 mod route;
+mod sickness;
 mod subject;
 
 pub use channel::{Channel, Receiver, Secret};

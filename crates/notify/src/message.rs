@@ -164,6 +164,9 @@ impl Words {
             headline: format!("Resolved: {}", about.title),
             why: match about.kind {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
+                Kind::SickMember => {
+                    "The member has recovered, or regraft no longer needs it for this."
+                }
                 Kind::Incident => "This incident is no longer in regraft's records.",
                 _ => "regraft no longer sees this problem.",
             }

@@ -85,6 +85,8 @@ words! {
         BadVersion => "RegraftBadVersion",
         /// A member cannot do its work.
         MemberFault => "RegraftMemberFault",
+        /// A member cannot do what its peers can.
+        SickMember => "RegraftSickMember",
         /// `regraft notify test`.
         Test => "RegraftTest",
     }
@@ -135,6 +137,7 @@ pub fn subjects(view: &View, known: &Known, now: Timestamp) -> Subjects {
         .values()
         .filter_map(|it| escalation::of_dropped(view, it));
     let all = incidents
+        .chain(crate::sickness::of_members(view))
         .chain(dropped)
         .chain(pages::of_targets(view, known, now));
     all.map(|it| (it.about.key.clone(), it)).collect()

@@ -11,5 +11,6 @@ mod crashes;
 mod ending;
 mod planning;
 mod servers;
+mod sickness;
 mod timing;
 mod world;
