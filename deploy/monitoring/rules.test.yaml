@@ -74,6 +74,20 @@ tests:
           - { labels: '{alertname="RegraftForgeFails"}', value: 1 }
           - { labels: '{alertname="RegraftCertificateExpires"}', value: 1 }
 
+  - name: a sick member is one alert for each kind of ability, whichever members report it
+    interval: 1m
+    input_series:
+      - { series: 'regraft_confirmed_timestamp_seconds{job="r", instance="1"}', values: 0+60x10 }
+      - { series: 'regraft_confirmed_timestamp_seconds{job="r", instance="2"}', values: 0+60x10 }
+      - { series: 'regraft_member_sick{job="r", instance="1", member="2", ability="cluster"}', values: 0x10 }
+      - { series: 'regraft_member_sick{job="r", instance="1", member="3", ability="cluster"}', values: 2x10 }
+      - { series: 'regraft_member_sick{job="r", instance="2", member="3", ability="cluster"}', values: 2x10 }
+    promql_expr_test:
+      - expr: count by (alertname, member) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RegraftMemberCannotWork", member="3"}', value: 1 }
+
   - name: members that have all gone still give alerts, and the targets of other jobs give none
     interval: 1m
     input_series:

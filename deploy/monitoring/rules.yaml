@@ -138,6 +138,15 @@ groups:
           description: Prometheus has not reached its metrics for five minutes.
           runbook: Read its log and its exit code. See docs/run/troubleshooting.md#a-member-that-does-not-start.
 
+      - alert: RegraftMemberCannotWork
+        expr: max by (job, member, ability) (regraft_member_sick and on (job, instance) regraft:member_current) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Member {{ $labels.member }} cannot do what its peers can ({{ $labels.ability }})
+          description: The member runs, but has been sick for five minutes. Other members do the affected work.
+          runbook: "`regraft get members` gives the reason and the next step. See docs/run/troubleshooting.md#what-pages-a-person."
+
       - alert: RegraftMemberWithoutMajority
         expr: regraft_confirmed_timestamp_seconds unless on (job, instance) regraft:member_current
         for: 2m

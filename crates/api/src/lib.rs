@@ -82,7 +82,7 @@ pub use live::{
     ContainerDocument, EventDocument, EventsDocument, LogLine, LogsDocument, ManifestDocument,
     NodeDocument, Ready, TreeDocument, hide_settings, shown_object,
 };
-pub use member::{Contact, MemberDocument, MemberRole};
+pub use member::{Contact, MemberDocument, MemberRole, SicknessDocument};
 pub use moment::for_people;
 pub use object::{ObjectDocument, ObjectsDocument};
 pub use operation::OperationDocument;

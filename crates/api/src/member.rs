@@ -1,7 +1,10 @@
 //! The members of a trio.
 
+use regraft_model::ability::AbilityKind;
 use regraft_model::id::MemberId;
+use regraft_model::time::Timestamp;
 use regraft_model::words;
+use regraft_state::view::View;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +38,43 @@ pub struct MemberDocument {
     /// What its disk has no room for, so that it accepts nothing; only it knows.
     #[serde(default)]
     pub full_disk: Option<String>,
+    /// What it cannot do although another member can, the gravest first. Its affected work goes to other members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sicknesses: Vec<SicknessDocument>,
+}
+
+/// Something that a member cannot do although another member can.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SicknessDocument {
+    /// The kind of ability that it lacks.
+    pub ability: AbilityKind,
+    /// The cluster or the repository; empty for the disk.
+    pub subject: String,
+    /// When it was recorded.
+    pub since: Timestamp,
+    /// What the member cannot do, and why. It follows the member's name.
+    pub message: String,
+    /// What to do about it.
+    pub next: String,
+}
+
+impl SicknessDocument {
+    /// The sicknesses of one member.
+    #[must_use]
+    pub fn of_member(view: &View, member: MemberId) -> Vec<Self> {
+        let own = view
+            .sicknesses()
+            .filter(|sickness| sickness.member == member);
+        own.map(|sickness| Self {
+            ability: sickness.ability.kind,
+            subject: sickness.ability.subject.clone(),
+            since: sickness.since,
+            message: format!("cannot {}: {}", sickness.ability, sickness.cause),
+            next: sickness.ability.next_action().to_owned(),
+        })
+        .collect()
+    }
 }
 
 words! {

@@ -37,13 +37,18 @@ export function MembersPage() {
   );
 }
 
-function hasProblem({ fullDisk, trouble, contact }: MemberDocument): boolean {
-  return Boolean(fullDisk || trouble) || contact === "Unreachable";
+function hasProblem({ fullDisk, sicknesses, trouble, contact }: MemberDocument): boolean {
+  return Boolean(fullDisk || sicknesses?.length || trouble) || contact === "Unreachable";
 }
 
-function message({ fullDisk, trouble, contact }: MemberDocument): string {
+function message({ fullDisk, sicknesses, trouble, contact }: MemberDocument): string {
   if (fullDisk) {
     return `Its disk is full: ${fullDisk}`;
+  }
+  const [gravest, ...others] = sicknesses ?? [];
+  if (gravest) {
+    const more = others.length > 0 ? ` It has ${count(others.length, "more problem")}.` : "";
+    return `It ${gravest.message}; ${gravest.next}.${more}`;
   }
   return trouble ?? (contact === "Unknown" ? "Only the leader is in contact with every member." : "");
 }

@@ -3,6 +3,7 @@
 
 mod acts;
 mod logs;
+mod probe;
 
 use super::engine::Engine;
 use super::generated::SeededChart;

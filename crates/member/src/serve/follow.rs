@@ -1,6 +1,7 @@
 //! Sends the engine what happens around it: applied commands, its role, and that time goes on.
 
 use super::member::Member;
+use super::stalls::Stalls;
 use regraft_engine::{Event, Proof, Role};
 use regraft_model::id::MemberId;
 use regraft_process::clock;
@@ -113,6 +114,7 @@ pub(super) async fn role(member: Arc<Member>) {
     let mut status = member.replica.watch_status();
     let mut confirmed = member.confirmed.subscribe();
     let mut logged_term = None;
+    let mut stalls = Stalls::default();
     loop {
         status.mark_unchanged();
         let current = member.replica.status();
@@ -122,7 +124,8 @@ pub(super) async fn role(member: Arc<Member>) {
         {
             tracing::info!(leader, term = current.term, "the members elected a leader");
         }
-        let role = role_of(&current, *member.confirmed.borrow());
+        stalls.follow(&current, clock::instant());
+        let role = role_of(&current, &stalls, *member.confirmed.borrow());
         member.engine.tell(Event::Role(role)).await;
         tokio::select! {
             changed = status.changed() => {
@@ -157,11 +160,12 @@ pub(super) async fn fatal(replica: &Replica) -> String {
     }
 }
 
-fn role_of(status: &Status, confirmed: Option<Proof>) -> Role {
+fn role_of(status: &Status, stalls: &Stalls, confirmed: Option<Proof>) -> Role {
+    let now = clock::instant();
     let silent = status
         .contact_ms
         .iter()
-        .filter_map(|(id, ms)| Some((MemberId(*id), (*ms)?)));
+        .filter_map(|(id, ms)| Some((MemberId(*id), (*ms)?.max(stalls.stalled_ms(*id, now)))));
     Role {
         leader: status.leader.map(MemberId),
         members: status.voters.iter().copied().map(MemberId).collect(),

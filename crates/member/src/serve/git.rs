@@ -6,6 +6,7 @@ mod load;
 mod loaded;
 mod newest;
 mod own_commits;
+mod probe;
 mod read;
 mod release_changes;
 mod reload;
@@ -16,6 +17,7 @@ mod trial_push;
 mod work;
 
 pub(super) use loaded::Loaded;
+pub(super) use probe::Access;
 pub(super) use regraft_manifests::Reader;
 pub(super) use repositories::Repositories;
 pub(super) use work::{BUSY, Work};
@@ -428,10 +430,14 @@ impl Worker {
                 request,
             } => {
                 let permit = self.permit(&incident, lock);
+                let outcome = self.commit(&request, &permit);
+                if matches!(outcome, CommitOutcome::Refused { .. }) {
+                    self.explain_refusal();
+                }
                 Event::Committed {
                     push_to: request.push_to.clone(),
                     incident,
-                    outcome: self.commit(&request, &permit),
+                    outcome,
                     key: request.key,
                 }
             }
@@ -449,6 +455,7 @@ impl Worker {
                 let _ = reply.send(text.map_err(|error| failure::chain(&error)));
                 return;
             }
+            Work::Probe { access, reply } => return drop(reply.send(self.probe(access))),
             Work::Replay(replay) => return self.replay(replay),
             Work::TrialPush { request, reply } => {
                 return drop(reply.send(self.trial_push(*request)));

@@ -3,6 +3,7 @@
 
 mod backfill;
 mod counter;
+mod probe;
 
 use super::clusters::Clusters;
 use super::engine::Engine;
@@ -464,7 +465,7 @@ impl Reader {
     /// The service that the configuration names; else the senders; else a service that is found in the cluster; else the
     /// cluster itself.
     async fn find(&mut self) -> Result<Source, String> {
-        if let Some((url, credentials)) = self.address()? {
+        if let Some((url, credentials)) = Self::address(&self.spec, &self.services)? {
             let ask = direct(&url, &credentials).map_err(|error| error.to_string())?;
             self.place = url;
             let named = self
@@ -513,15 +514,18 @@ impl Reader {
     }
 
     /// Where the configuration says that the metrics are, and what is wanted there.
-    fn address(&self) -> Result<Option<(String, Credentials)>, String> {
+    fn address(
+        spec: &MetricsSpec,
+        services: &[MetricsService],
+    ) -> Result<Option<(String, Credentials)>, String> {
         let MetricsSpec {
             url, credentials, ..
-        } = &self.spec;
+        } = spec;
         if credentials.is_empty() {
             let url = Some(url).filter(|url| !url.is_empty());
             return Ok(url.map(|url| (url.clone(), Credentials::default())));
         }
-        let mut known = self.services.iter();
+        let mut known = services.iter();
         let service = known.find(|it| it.name == *credentials).ok_or_else(|| {
             format!("`{credentials}` is missing under `metrics` in this member's regraft.yaml: add it, and restart the member")
         })?;

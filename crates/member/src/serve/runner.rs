@@ -27,6 +27,8 @@ pub(super) struct Runner {
     pub(super) recorder: Recorder,
     pub(super) metrics: Metrics,
     pub(super) faults: MemberFaults,
+    pub(super) probes: super::probe::Probes,
+    pub(super) handover: super::handover::Handover,
 }
 
 impl Runner {
@@ -217,6 +219,14 @@ impl Runner {
                 } else {
                     say(level, &subject, &message);
                 }
+                None
+            }
+            Effect::Probe(probe) => {
+                self.probes.request(*probe);
+                None
+            }
+            Effect::HandOver { to } => {
+                self.handover.start(to);
                 None
             }
             Effect::Record(record) => {

@@ -11,6 +11,7 @@ use super::meter::Meter;
 use super::metrics::Metrics;
 use super::notify::{self, MemberFaults};
 use super::prepare::{Prepared, prepare};
+use super::probe::{self, Probes};
 use super::propose::{People, Proposer};
 use super::recall::Recall;
 use super::receive::{self, Receiver};
@@ -206,6 +207,8 @@ fn begin(
     }
     follow_until(&tasks, stop, announce::announce(Arc::clone(member)));
     follow_until(&tasks, stop, alerts::follow(Arc::clone(member)));
+    follow_until(&tasks, stop, probe::run(Arc::clone(member)));
+    follow_until(&tasks, stop, probe::watch_disk(Arc::clone(member)));
     follow_until(&tasks, stop, keep::keep(Arc::clone(member)));
     follow_until(&tasks, stop, super::intake::sweep(Arc::clone(member)));
     for topic in member.config.alert_topics.iter().cloned() {
@@ -299,8 +302,11 @@ fn build(
     let proposer = Proposer::start(replica, config.member, boot, &engine, &metrics, stop);
     let faults = MemberFaults::default();
     let (admit, dry_runs) = super::admit::channel();
+    let probes = Probes::default();
     let runner = Runner {
         admit,
+        probes: probes.clone(),
+        handover: super::handover::Handover::new(replica),
         faults: faults.clone(),
         proposer: Arc::new(proposer),
         git: Arc::clone(&repositories),
@@ -334,6 +340,7 @@ fn build(
         memos: People::new(replica.clone(), config.member, &format!("{boot}-memos")),
         live: Live::default(),
         faults,
+        probes,
         sessions: super::web::LocalSessions::default(),
         alerts,
         replica: replica.clone(),

@@ -248,7 +248,7 @@ fn listing(kind: Kind, document: &Value, look: Look) -> Result<(String, String),
         Kind::Locks => listing::locks(read(document)?, look),
         Kind::Members => {
             let rows: Vec<MemberDocument> = read(document)?;
-            let notes = listing::full_disks(&rows);
+            let notes = listing::full_disks(&rows) + &listing::sicknesses(&rows);
             return Ok((listing::members(rows, look), notes));
         }
         Kind::Operations => super::operations::table(read(document)?, look),

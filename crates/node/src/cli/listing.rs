@@ -8,6 +8,7 @@ use regraft_api::{
     waiting_briefly,
 };
 use regraft_model::Cause;
+use regraft_model::ability::AbilityKind;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::impact::VerifiedBy;
@@ -348,6 +349,24 @@ pub(super) fn full_disks(rows: &[MemberDocument]) -> String {
             format!("! the disk of member {id} is full: {why}; the member is paused until you free space\n")
         })
         .collect()
+}
+
+/// What members cannot do although their peers can.
+pub(super) fn sicknesses(rows: &[MemberDocument]) -> String {
+    let all = rows.iter().flat_map(|row| {
+        let sicknesses = row.sicknesses.iter();
+        // The line of a full disk says the same.
+        sicknesses
+            .filter(move |sickness| {
+                sickness.ability != AbilityKind::Disk || row.full_disk.is_none()
+            })
+            .map(move |sickness| (row.id, sickness))
+    });
+    all.map(|(id, sickness)| {
+        let line = format!("! member {id} {}; {}", sickness.message, sickness.next);
+        one_line(&line) + "\n"
+    })
+    .collect()
 }
 
 fn last_contact(contact: Contact, ms: Option<u64>) -> String {

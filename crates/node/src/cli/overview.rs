@@ -87,6 +87,7 @@ fn member(out: &mut Page, status: &StatusDocument, look: Look) {
         installation.unwrap_or("not initialised yet")
     ));
     out.notes("", &listing::full_disks(&status.members));
+    out.notes("", &listing::sicknesses(&status.members));
     for suspension in &status.suspensions {
         out.line(&format!(
             "! {} suspended {} {} ago{}",

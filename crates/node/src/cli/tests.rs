@@ -303,6 +303,23 @@ fn a_full_disk_is_said_where_members_are_shown() {
 }
 
 #[test]
+fn a_sick_member_is_shown_with_the_cause_and_the_next_action() {
+    let mut document = status();
+    document["members"][0]["sicknesses"] = json!([{
+        "ability": "cluster",
+        "subject": "eu",
+        "since": NOW.0,
+        "message": "cannot reach the cluster eu: connection refused",
+        "next": "check its network",
+    }]);
+    let document: StatusDocument = serde_json::from_value(document).unwrap();
+    let line = "! member 1 cannot reach the cluster eu: connection refused; check its network\n";
+    assert_eq!(listing::sicknesses(&document.members), line);
+    let text = overview::status(&document, LOOK);
+    assert!(text.contains(line), "{text}");
+}
+
+#[test]
 fn what_may_be_old_is_said_first() {
     let mut document = status();
     document["stale"] = json!(true);

@@ -85,7 +85,7 @@ pub(super) async fn list(
         ),
         wire::Kind::Members => named(
             member,
-            documents::members(member, asked(request.consistency)),
+            documents::members(&view, member, asked(request.consistency)),
             name,
             "member",
             |it| it.id.to_string(),

@@ -1,16 +1,17 @@
 //! The members of the trio, as the answering one hears of them.
 
 use crate::serve::member::Member;
-use regraft_api::{Contact, MemberDocument, MemberRole};
+use regraft_api::{Contact, MemberDocument, MemberRole, SicknessDocument};
 use regraft_engine::CONFIRMED_MS;
 use regraft_model::id::MemberId;
 use regraft_replica::{Role, Status};
+use regraft_state::view::View;
 
 /// Said of who is in the configuration of the answering member only.
 const NO_MEMBER: &str = "this peer is not in the Raft group; remove it from `peers`, or add it with `regraft members add`";
 
 /// Every member of the configuration, and those of the trio besides.
-pub(in crate::serve) fn members(member: &Member, asked: Asked) -> Vec<MemberDocument> {
+pub(in crate::serve) fn members(view: &View, member: &Member, asked: Asked) -> Vec<MemberDocument> {
     let status = member.replica.status();
     let peers = member.peers();
     let mut ids: Vec<u64> = peers
@@ -47,6 +48,7 @@ pub(in crate::serve) fn members(member: &Member, asked: Asked) -> Vec<MemberDocu
                 },
                 answering: id == status.node_id,
                 full_disk: status.full_disk.clone().filter(|_| id == status.node_id),
+                sicknesses: SicknessDocument::of_member(view, MemberId(id)),
             }
         })
         .collect()

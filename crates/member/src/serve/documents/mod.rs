@@ -108,7 +108,7 @@ pub(super) fn status(
         confirmed_at: member.confirmed_at(),
         stale: proof(member, asked) == Proof::Old,
         heads: view.heads.values().cloned().collect(),
-        members: members(member, asked),
+        members: members(view, member, asked),
         clusters: clusters(view, member),
         applications,
         repositories: repositories(view, member, report.as_ref()),

@@ -2,7 +2,9 @@
 
 use crate::serve::git::Git;
 use crate::serve::member::Member;
+use crate::serve::probe::is_out_of_reach;
 use regraft_config as config;
+use regraft_engine::Probe;
 use regraft_forge::status::{Budget, State, Status, Write};
 use regraft_forge::{Error, Forge};
 use regraft_model::Revision;
@@ -157,6 +159,10 @@ impl Link {
             self.member
                 .metrics
                 .forge_failed(&self.repository.name, work.as_str());
+            if is_out_of_reach(&error) && self.member.config.members.len() > 1 {
+                let probe = Probe::GitHost(self.repository.name.clone());
+                self.member.probes.request(probe);
+            }
             let failure = ForgeFailure {
                 error: failure::chain(&error),
                 next: self.settings.next_action(&error),

@@ -43,6 +43,10 @@ pub(in crate::serve) enum Work {
     Remove {
         removal: Removal,
     },
+    Probe {
+        access: super::Access,
+        reply: oneshot::Sender<Result<(), String>>,
+    },
     /// For people: the unified diff of a plan.
     DiffText {
         parent: Revision,
@@ -96,6 +100,7 @@ impl Work {
             Work::Fetch { .. }
             | Work::Commit { .. }
             | Work::TrialPush { .. }
+            | Work::Probe { .. }
             | Work::Remove { .. } => None,
         }
     }
@@ -118,6 +123,7 @@ impl Work {
             Work::DiffText { reply, .. } => reply.is_closed(),
             Work::About { reply, .. } | Work::Resolve { reply, .. } => reply.is_closed(),
             Work::Files { reply, .. } => reply.is_closed(),
+            Work::Probe { reply, .. } => reply.is_closed(),
             Work::Replay(replay) => replay.reply.is_closed(),
             _ => false,
         }
@@ -183,6 +189,7 @@ impl Work {
             | Work::About { .. }
             | Work::Resolve { .. }
             | Work::TrialPush { .. }
+            | Work::Probe { .. }
             | Work::Files { .. }
             | Work::Replay(_) => {
                 return None;

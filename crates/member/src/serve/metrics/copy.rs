@@ -4,10 +4,12 @@ use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
     ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
-    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, Series,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySickness, Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;
+use regraft_model::MemberId;
+use regraft_model::ability::AbilityKind;
 use regraft_model::time::Timestamp;
 use regraft_state::view::View;
 
@@ -81,6 +83,7 @@ impl Series {
         }
         match state::view(&member.replica) {
             Ok(view) => {
+                self.copy_sicknesses(&view, status.voters.iter().copied().map(MemberId));
                 self.copy_incidents(&view);
                 self.score.copy(&view);
                 self.alerts.copy(&member.alerts.known(), &view);
@@ -103,6 +106,23 @@ impl Series {
             self.configuration_valid
                 .get_or_create(&label)
                 .set(i64::from(report.refused(&repository.name).is_none()));
+        }
+    }
+
+    fn copy_sicknesses(&self, view: &View, members: impl Iterator<Item = MemberId>) {
+        let label = |member: MemberId, kind: AbilityKind| BySickness {
+            member: member.to_string(),
+            ability: kind.as_str(),
+        };
+        self.member_sick.clear();
+        for member in members {
+            for kind in AbilityKind::ALL {
+                self.member_sick.get_or_create(&label(member, *kind)).set(0);
+            }
+        }
+        for sickness in view.sicknesses() {
+            let label = label(sickness.member, sickness.ability.kind);
+            self.member_sick.get_or_create(&label).inc();
         }
     }
 

@@ -115,6 +115,8 @@ impl Metrics {
             Effect::Apply(_) => "apply",
             Effect::Commit { .. } => "commit",
             Effect::Remove { .. } => "remove",
+            Effect::Probe(_) => "probe",
+            Effect::HandOver { .. } => "handover",
             Effect::Record(_) => "record",
             Effect::Say { .. } => "say",
             Effect::Prevented { .. } => "prevented",

@@ -21,6 +21,7 @@ labels! {
     ByClusterAndVerb { cluster: String, verb: String }
     ByGit { repository: String, operation: String, result: String }
     ByPhase { phase: String, outcome: String }
+    BySickness { member: String, ability: &'static str }
     ByForge { repository: String, work: &'static str }
 }
 
@@ -75,6 +76,8 @@ series! {
             "Always 1; the `revision` label is the applied revision, and is empty before the first apply";
         incidents: Family<ByPhase, Gauge> => "incidents",
             "Incidents by phase and outcome";
+        member_sick: Family<BySickness, Gauge> => "member_sick",
+            "Disks, clusters or repositories that a member cannot use although another member can, by the kind of ability";
         leader: Gauge => "raft_leader",
             "Whether this member is the Raft leader";
         term: Gauge => "raft_term",

@@ -115,7 +115,9 @@ impl Dashboard {
                 self.clusters(viewers, rights, &search, window).await
             }
             Question::Members => {
-                let items = documents::members(member, Asked::AsItIs);
+                let items = viewers.read(rights, |view, _| {
+                    documents::members(view, member, Asked::AsItIs)
+                });
                 written(&json!(MemberList { items }))
             }
         }

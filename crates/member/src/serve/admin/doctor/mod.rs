@@ -72,6 +72,14 @@ pub(super) async fn doctor(
             }
         }
     }
+    checks.extend(view.sicknesses().map(|sickness| {
+        Check::problem(
+            regraft_api::CheckResult::Failed,
+            ("member", sickness.member),
+            format!("it cannot {}: {}", sickness.ability, sickness.cause),
+            sickness.ability.next_action(),
+        )
+    }));
     checks.extend(view.suspensions.values().map(|suspension| {
         let message = format!(
             "{} has suspended it, so regraft repairs nothing there",
