@@ -37,6 +37,7 @@ mod reviews;
 mod rng;
 mod runner_git;
 mod scenario;
+mod sick;
 mod sight;
 mod silences;
 mod teams;
@@ -81,6 +82,8 @@ pub enum Troubles {
     Defaults,
     /// None. Instead, five teams release bad images within ten minutes, with the default Policy and one of three clusters down.
     Rush,
+    /// None. Instead, one member cannot do what its peers can while a bad release comes, with the default Policy.
+    Sick,
 }
 
 impl Troubles {
@@ -140,6 +143,7 @@ impl Outcome {
             Troubles::Teams => " --teams",
             Troubles::Defaults => " --defaults",
             Troubles::Rush => " --rush",
+            Troubles::Sick => " --sick",
         };
         format!(
             "BROKEN {promise}\n  {}\n  seed {}, step {}\n\nlast lines of the trace:\n{}\n\nreproduce it with\n  \

@@ -1,4 +1,4 @@
-//! `sim --seeds N [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush] [--steps N] [--trace]`: see `cargo xtask sim`.
+//! `sim --seeds N [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick] [--steps N] [--trace]`: see `cargo xtask sim`.
 
 #![expect(
     clippy::print_stdout,
@@ -8,7 +8,7 @@
 use regraft_sim::{OnBroken, Options, PlantedBug, TraceLength, Troubles, run, run_many};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush] [--steps N] [--threads N] [--trace] [--hashes] [--all]\n\n  \
+const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick] [--steps N] [--threads N] [--trace] [--hashes] [--all]\n\n  \
                      --seeds N    run N seeds (default 100), from --seed on\n  \
                      --seed S     without --seeds: run this seed alone\n  \
                      --plant BUG  put a known bug back\n  \
@@ -16,6 +16,7 @@ const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles
                      --teams      only worlds in which several teams release bad images at the same time\n  \
                      --defaults   only worlds with the default Policy: clusters stay away, reverts are late or do harm\n  \
                      --rush       only worlds with the default Policy, five bad releases, and one of three clusters down\n  \
+                     --sick       only worlds with the default Policy, a bad release, and one member that cannot do what its peers can\n  \
                      --steps N    cut each run short after N occurrences\n  \
                      --threads N  threads (default: the machine's)\n  \
                      --trace      print the whole trace of a single seed\n  \
@@ -155,6 +156,7 @@ fn arguments(mut words: impl Iterator<Item = String>) -> Result<Option<Arguments
             "--teams" => found.options.troubles = Troubles::Teams,
             "--defaults" => found.options.troubles = Troubles::Defaults,
             "--rush" => found.options.troubles = Troubles::Rush,
+            "--sick" => found.options.troubles = Troubles::Sick,
             "--trace" => found.options.trace = TraceLength::Whole,
             "--hashes" => found.prints_hashes = true,
             "--all" => found.on_broken = OnBroken::Continue,

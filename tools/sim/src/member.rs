@@ -218,7 +218,9 @@ impl World {
                 | Effect::Unwatch { .. }
                 | Effect::Stop { .. }
                 | Effect::Measure { .. }
-                | Effect::Unmeasure { .. } => self.perform(member, life, effect),
+                | Effect::Unmeasure { .. }
+                | Effect::Probe(_)
+                | Effect::HandOver { .. } => self.perform(member, life, effect),
                 // Every cluster has a history of its own.
                 Effect::Say { .. }
                 | Effect::Prevented { .. }
@@ -301,6 +303,9 @@ impl World {
         if self.members[member].life != life || self.members[member].engine.is_none() {
             return;
         }
+        let Some(effect) = self.pass_illnesses(member, life, effect) else {
+            return;
+        };
         match effect {
             Effect::Propose { id, command } => self.propose(member, id, &command),
             Effect::Fetch { .. }
@@ -334,6 +339,8 @@ impl World {
             Effect::Admit {
                 incident, request, ..
             } => self.admit(member, life, incident, request),
+            Effect::Probe(probe) => self.answer_probe(member, &probe),
+            Effect::HandOver { to } => self.hand_over(member, to),
             Effect::Stop { target } => self.give_way(member, &target),
             Effect::Apply(request) => self.start_apply(member, life, *request),
             Effect::Say { .. } | Effect::Prevented { .. } | Effect::Record(_) => {}

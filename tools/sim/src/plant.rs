@@ -94,6 +94,8 @@ pub enum PlantedBug {
     ApprovalQueues,
     /// An open incident does not page, however long it waits.
     SilentWait,
+    /// A sick member keeps its targets, its incidents and the lead.
+    SickKeepsWork,
 }
 
 impl PlantedBug {
@@ -142,6 +144,7 @@ impl PlantedBug {
         PlantedBug::AwayBlocks,
         PlantedBug::ApprovalQueues,
         PlantedBug::SilentWait,
+        PlantedBug::SickKeepsWork,
     ];
 
     /// The ailment that shows it, if only one does.
@@ -231,6 +234,7 @@ impl PlantedBug {
             PlantedBug::AwayBlocks => Some(Bug::AwayBlocks),
             PlantedBug::ApprovalQueues => Some(Bug::ApprovalQueues),
             PlantedBug::SilentWait => Some(Bug::SilentWait),
+            PlantedBug::SickKeepsWork => Some(Bug::SickKeepsWork),
             _ => None,
         }
     }
@@ -281,6 +285,7 @@ impl PlantedBug {
             PlantedBug::AwayBlocks => "away-blocks",
             PlantedBug::ApprovalQueues => "approval-queues",
             PlantedBug::SilentWait => "silent-wait",
+            PlantedBug::SickKeepsWork => "sick-keeps-work",
         }
     }
 }

@@ -52,6 +52,8 @@ pub(crate) enum Theme {
     Teams,
     /// Repairs that are blocked, late or harmful, under the default Policy.
     Defaults,
+    /// One sick member and one bad release, under the default Policy.
+    Sick,
 }
 
 impl Scenario {

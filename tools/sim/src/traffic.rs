@@ -245,7 +245,9 @@ impl World {
         let spec = meter.spec.clone();
         let now = self.now;
         let mut silences = self.traffic.silences.iter();
-        let is_silent = silences.any(|it| it.holds(cluster, now)) || !self.clusters[cluster].up;
+        let is_silent = silences.any(|it| it.holds(cluster, now))
+            || !self.clusters[cluster].up
+            || self.lacks_metrics(member, cluster);
         let outcome = match is_silent {
             true => Err("no response within 30s".to_owned()),
             false => {

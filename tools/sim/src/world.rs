@@ -16,6 +16,7 @@ use crate::plant::PlantedBug;
 use crate::raft::Raft;
 use crate::reviews::Reviews;
 use crate::rng::Rng;
+use crate::sick::Sick;
 use crate::silences::Silences;
 use crate::teams::{self, Teams};
 use crate::trace::Trace;
@@ -143,6 +144,8 @@ pub(crate) enum Occurrence {
     CheckHealing,
     /// The releases of a world with the default Policy move on.
     FollowReleases,
+    /// The story of a world with a sick member moves on.
+    FollowSickness,
     /// Days pass without regraft.
     Away,
     Calm,
@@ -172,6 +175,7 @@ pub(crate) struct World {
     pub(crate) ailments: Ailments,
     pub(crate) teams: Teams,
     pub(crate) defaults: Defaults,
+    pub(crate) sick: Sick,
     pub(crate) runs: BTreeMap<u64, ApplyRun>,
     pub(crate) next_run: u64,
     pub(crate) checks: Checks,
@@ -190,9 +194,17 @@ impl World {
         let mut rng = Rng::new(seed);
         let mut scenario = Scenario::drawn(&mut rng);
         let defaults = Defaults::drawn(seed, options, &mut scenario);
+        let sick = match defaults {
+            Some(_) => Sick::default(),
+            None => Sick::drawn(seed, options, &mut scenario),
+        };
         let options = &match defaults {
             Some(_) => Options {
                 troubles: Troubles::Defaults,
+                ..*options
+            },
+            None if sick.is_there() => Options {
+                troubles: Troubles::Sick,
                 ..*options
             },
             None => teams::draw(seed, options, &mut scenario),
@@ -201,7 +213,7 @@ impl World {
         let mut traffic = Traffic::drawn(seed, options, scenario.clusters.len(), scenario.chaos_ms);
         traffic.calls = Calls::drawn(seed, options, traffic.is_measured);
         let past = Past::drawn(seed, options);
-        traffic.is_measured |= past.is_there();
+        traffic.is_measured |= past.is_there() || sick.needs_metrics();
         if ailments.are_there() {
             (traffic.is_measured, traffic.patience) = (true, ailments.patience());
         }
@@ -231,6 +243,7 @@ impl World {
             ailments,
             teams: Teams::default(),
             defaults: defaults.unwrap_or_default(),
+            sick,
             runs: BTreeMap::new(),
             next_run: 0,
             checks: Checks::default(),
@@ -418,6 +431,7 @@ impl World {
             Occurrence::Tend => self.tend(),
             Occurrence::CheckHealing => self.check_healing(),
             Occurrence::FollowReleases => self.follow_releases(),
+            Occurrence::FollowSickness => self.follow_sickness(),
             Occurrence::Away => self.be_away(),
             Occurrence::Calm => self.calm_down(),
             Occurrence::Rest => self.rest(),

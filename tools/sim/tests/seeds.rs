@@ -98,6 +98,18 @@ fn five_bad_releases_are_answered_within_three_minutes_while_a_cluster_is_down()
     );
 }
 
+/// Twenty seeds have every kind, failing and hanging, on the leader and on a follower.
+#[test]
+fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time() {
+    let reached = check(Troubles::Sick, 20).sick;
+    for kind in ["disk", "cluster", "fetch", "push", "metrics"] {
+        assert_eq!(reached[kind], 4, "{reached:?}");
+    }
+    for situation in ["hangs", "handovers", "moved targets"] {
+        assert!(reached[situation] > 0, "no {situation}: {reached:?}");
+    }
+}
+
 /// One world in a hundred gets that far, so fifty are too few to rely on. If a change moves the worlds, choose another seed.
 #[test]
 fn a_shared_base_is_reverted_without_a_broken_promise() {

@@ -121,6 +121,8 @@ pub struct Tally {
     pub defaults: BTreeMap<&'static str, u64>,
     /// Their longest time from a release to its revert or proposal, without faults of members or a lagging cluster.
     pub slowest_answer_ms: i64,
+    /// The worlds with a sick member, by their kind and by what they reached.
+    pub sick: BTreeMap<&'static str, u64>,
     /// Log entries.
     pub entries: u64,
 }
@@ -135,6 +137,7 @@ impl Tally {
             (&mut self.actions, &other.actions),
             (&mut self.acts, &other.acts),
             (&mut self.defaults, &other.defaults),
+            (&mut self.sick, &other.sick),
         ] {
             for (word, count) in others {
                 *own.entry(word).or_default() += count;

@@ -34,7 +34,7 @@ impl World {
             for workload in workloads {
                 // One pod alone is restarted by people only.
                 let replicas = self.rng.range(1, 2) + i64::from(self.past.is_there());
-                let shape = self.defaults.shape_of(name);
+                let shape = self.defaults.shape_of(name).or(self.sick.shape());
                 let (strategy, replicas) = shape.unwrap_or((Strategy::Hasty, replicas));
                 let content = Content::Deployment(Workload {
                     namespace: name.clone(),

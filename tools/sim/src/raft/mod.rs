@@ -165,7 +165,7 @@ impl World {
         if self.members[member].life != life || self.members[member].engine.is_none() {
             return;
         }
-        if self.raft.isolated.contains(&member) {
+        if self.raft.isolated.contains(&member) || self.does_disk_hang(member) {
             return;
         }
         while self.members[member].applied < upto {

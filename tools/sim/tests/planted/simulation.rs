@@ -309,3 +309,17 @@ fn an_approval_that_waits_its_turn_is_found() {
 fn a_wait_without_a_page_is_found() {
     check_with_defaults(PlantedBug::SilentWait, 4, "pages");
 }
+
+#[test]
+fn a_sick_member_that_keeps_its_work_is_found() {
+    let (violation, report, seed) = found_with_report(PlantedBug::SickKeepsWork, 1);
+    // If the repair needs that member, it is late first.
+    let is_broken = |promise: &str| violation.promise.starts_with(promise);
+    assert!(is_broken("relief") || is_broken("repair"), "{report}");
+    let options = Options {
+        troubles: Troubles::Sick,
+        ..Options::default()
+    };
+    let control = run(seed, &options);
+    assert!(control.violation.is_none(), "{}", control.report());
+}
