@@ -14,6 +14,7 @@
 //!          ├─ Dex            another OIDC provider
 //!          ├─ alongside      real Flux or real Argo CD for a control plane
 //!          ├─ Addon          the controllers of another project, for a control plane
+//!          ├─ Link           a network path that breaks or hangs; SmallDisk is a disk that fills up
 //!          ├─ Member         `regraft serve`, killed and restarted by pid
 //!          ├─ Installation   one or three members with their certificates, and a person's command line
 //!          └─ Fleet          all of them at once
@@ -37,6 +38,7 @@ mod controlplane;
 pub mod dashboard;
 mod dex;
 mod dir;
+mod disk;
 mod error;
 pub mod fleet;
 pub mod git;
@@ -49,6 +51,7 @@ mod kafka;
 pub mod keda;
 mod kinds;
 pub mod kyverno;
+mod link;
 mod load;
 mod mail;
 mod member;
@@ -74,6 +77,7 @@ pub use controlplane::{
 };
 pub use dex::Dex;
 pub use dir::TestDir;
+pub use disk::SmallDisk;
 pub use error::Error;
 pub use fleet::{Fleet, FleetOptions};
 pub use git::{
@@ -86,6 +90,7 @@ pub use installation::{Installation, InstallationOptions};
 pub use interrupt::end_cleanly_on_signals;
 pub use kafka::KafkaBroker;
 pub use kinds::definition;
+pub use link::{Flow, Link};
 pub use load::Load;
 pub use mail::MailServer;
 pub use member::{Member, MemberOptions};

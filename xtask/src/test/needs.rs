@@ -146,6 +146,11 @@ pub(super) const CONDITIONS: &[Condition] = &[
         is_met: |_| may_unshare("--mount -- mount -t tmpfs tmpfs /mnt"),
     },
     Condition {
+        tests: "node/scenarios::sick",
+        what: "the right to mount in a namespace",
+        is_met: |_| may_unshare("--mount -- mount -t tmpfs tmpfs /mnt"),
+    },
+    Condition {
         tests: "wal/lib::tests::full::a_real_full_disk",
         what: "root's right to mount",
         is_met: |_| {
@@ -246,6 +251,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/scenarios::review",
     "node/scenarios::rollout",
     "node/scenarios::secrets::secrets_reach",
+    "node/scenarios::sick",
     "node/scenarios::sources",
     "node/tutorials::plays::alongside",
     "node/tutorials::plays::backtest",

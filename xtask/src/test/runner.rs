@@ -17,12 +17,13 @@ use crate::{costs, leftovers, run, say};
 
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 pub(super) const WAITING_MIN: usize = 3;
-/// Each of these has many plays at once, and needs a core for its deployer. They run one after the other.
-const CROWDED: [&str; 4] = [
+/// Each of these has many plays at once, and needs a core for its deployer or its members. They run one after the other.
+const CROWDED: [&str; 5] = [
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
     "node/alongside::delivery::a_revert",
     "node/alongside::flux",
+    "node/scenarios::sick",
 ];
 /// The time limit of a test that waits for servers.
 const WAITING_LIMIT: Duration = Duration::from_secs(20 * 60);

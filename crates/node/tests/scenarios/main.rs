@@ -22,6 +22,7 @@ mod registry;
 mod review;
 mod rollout;
 mod secrets;
+mod sick;
 mod sources;
 mod unconfigured;
 mod up;

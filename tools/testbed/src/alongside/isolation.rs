@@ -12,7 +12,10 @@ use crate::process::{self, Program};
 
 /// A process has this variable if the testbed made its network namespace.
 pub(crate) const MARK: &str = "REGRAFT_OWN_NETWORK";
+/// A process has this variable if the testbed made its mount namespace.
+const OWN_MOUNTS: &str = "REGRAFT_OWN_MOUNTS";
 const SET_UP: &str = r#"PATH=$PATH:/usr/sbin ip link set lo up && NO_PROXY='*' exec "$0" "$@""#;
+const JUST_RUN: &str = r#"exec "$0" "$@""#;
 const MOUNT_TMPFS: &str = r#"mount -t tmpfs tmpfs "$TMPDIR" && exec "$0" "$@""#;
 
 /// Replaces this process with the same command in a new namespace, if the deployer needs one. Call it first.
@@ -24,7 +27,9 @@ pub fn enter(deployer: Deployer) -> Result<(), Error> {
         return Ok(());
     }
     let mut unshare = Command::new("unshare");
-    unshare.args(arguments()?).args(std::env::args_os().skip(1));
+    unshare
+        .args(arguments("--net", SET_UP)?)
+        .args(std::env::args_os().skip(1));
     Err(Error::Start {
         program: "unshare".to_owned(),
         source: unshare.env(MARK, "1").exec(),
@@ -50,11 +55,26 @@ pub fn test_in_namespace(body: impl FnOnce()) {
     if has_namespace() {
         return body();
     }
+    run_test_again("--net", SET_UP, MARK);
+}
+
+/// Runs the body of the current test in a second process, whose mounts end with it.
+///
+/// # Panics
+/// If the test fails.
+pub fn test_with_own_mounts(body: impl FnOnce()) {
+    if std::env::var_os(OWN_MOUNTS).is_some() {
+        return body();
+    }
+    run_test_again("--mount", JUST_RUN, OWN_MOUNTS);
+}
+
+fn run_test_again(namespace: &'static str, script: &'static str, mark: &str) {
     let thread = std::thread::current();
     let name = thread.name().filter(|name| *name != "main");
     let name = name.expect("the thread of a test has the test's name");
-    let status = arguments().and_then(|arguments| {
-        let program = Program::new("unshare").args(arguments).env(MARK, "1");
+    let status = arguments(namespace, script).and_then(|arguments| {
+        let program = Program::new("unshare").args(arguments).env(mark, "1");
         let only_this = ["--include-ignored", "--nocapture", "--exact", name];
         process::run_shown("unshare", &program.args(only_this))
     });
@@ -87,9 +107,12 @@ pub(super) fn with_tmpfs(program: Program) -> Program {
 }
 
 /// The arguments of `unshare`, up to this program.
-fn arguments() -> Result<Vec<std::ffi::OsString>, Error> {
+fn arguments(
+    namespace: &'static str,
+    script: &'static str,
+) -> Result<Vec<std::ffi::OsString>, Error> {
     let itself = std::env::current_exe().map_err(Error::file("find", "this program"))?;
-    let words = shell_in("--net", SET_UP);
+    let words = shell_in(namespace, script);
     Ok(words.map(Into::into).chain([itself.into()]).collect())
 }
 

@@ -1,0 +1,140 @@
+//! The network path between one client and a server on this machine. A test breaks it, or lets it hang.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+
+use crate::error::Error;
+
+/// Bytes that are passed on at once: a TLS record.
+const CHUNK_BYTES: usize = 16 << 10;
+
+/// What a link does with connections, both old and new.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Flow {
+    /// It passes everything on.
+    #[default]
+    Open,
+    /// It closes them at once.
+    Broken,
+    /// It keeps them open, and passes nothing on.
+    Hanging,
+}
+
+/// A port that leads to another. Dropping it closes all its connections.
+#[derive(Debug)]
+pub struct Link {
+    port: u16,
+    shared: Arc<Shared>,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    state: Mutex<State>,
+    changed: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    flow: Flow,
+    is_dropped: bool,
+    /// Both ends of the open connections.
+    streams: Vec<Weak<TcpStream>>,
+}
+
+impl Link {
+    /// Starts one on a free port of 127.0.0.1 that leads to the port `to` there.
+    ///
+    /// # Errors
+    /// `Start` when it cannot listen.
+    pub fn start(to: u16) -> Result<Self, Error> {
+        let failed = |source| Error::Start {
+            program: "a link".to_owned(),
+            source,
+        };
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(failed)?;
+        let port = listener.local_addr().map_err(failed)?.port();
+        let shared = Arc::new(Shared::default());
+        let accepting = Arc::clone(&shared);
+        std::thread::spawn(move || {
+            for client in listener.incoming().flatten() {
+                if accepting.state().is_dropped {
+                    return;
+                }
+                // The client sees its connection close.
+                let _ = connect(client, to, &accepting);
+            }
+        });
+        Ok(Self { port, shared })
+    }
+
+    /// The port for the client.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Changes what it does from now on.
+    pub fn set(&self, flow: Flow) {
+        let mut state = self.shared.state();
+        state.flow = flow;
+        if flow == Flow::Broken {
+            for stream in state.streams.iter().filter_map(Weak::upgrade) {
+                // Its other end may have closed it already.
+                let _ = stream.shutdown(Shutdown::Both);
+            }
+        }
+        self.shared.changed.notify_all();
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.set(Flow::Broken);
+        self.shared.state().is_dropped = true;
+        // It wakes the thread that accepts.
+        let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
+    }
+}
+
+impl Shared {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wait_while_hanging(&self) {
+        let hangs = |state: &mut State| state.flow == Flow::Hanging;
+        drop(self.changed.wait_while(self.state(), hangs));
+    }
+}
+
+fn connect(client: TcpStream, to: u16, shared: &Arc<Shared>) -> io::Result<()> {
+    let mut state = shared.state();
+    if state.flow == Flow::Broken {
+        return Ok(());
+    }
+    let server = TcpStream::connect((Ipv4Addr::LOCALHOST, to))?;
+    client.set_nodelay(true)?;
+    server.set_nodelay(true)?;
+    let (client, server) = (Arc::new(client), Arc::new(server));
+    state.streams.retain(|stream| stream.strong_count() > 0);
+    for (from, to) in [(&client, &server), (&server, &client)] {
+        state.streams.push(Arc::downgrade(from));
+        let (from, to, shared) = (Arc::clone(from), Arc::clone(to), Arc::clone(shared));
+        std::thread::spawn(move || pass_on(&from, &to, &shared));
+    }
+    Ok(())
+}
+
+/// Passes on the bytes of one direction, and then their end.
+fn pass_on(mut from: &TcpStream, mut to: &TcpStream, shared: &Shared) -> io::Result<()> {
+    let mut chunk = vec![0; CHUNK_BYTES];
+    loop {
+        let length = from.read(&mut chunk).unwrap_or(0);
+        shared.wait_while_hanging();
+        if length == 0 {
+            return to.shutdown(Shutdown::Write);
+        }
+        to.write_all(&chunk[..length])?;
+    }
+}
