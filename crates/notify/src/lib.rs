@@ -24,6 +24,7 @@ mod pages;
 mod plan;
 mod record;
 mod route;
+mod sickness;
 mod subject;
 
 pub use channel::{Channel, Receiver, Secret};

@@ -89,6 +89,8 @@ words! {
         MemberFault => "RegraftMemberFault",
         /// A source of evidence that regraft had gives none; since format 6.
         BlindSpot => "RegraftBlindSpot",
+        /// A member cannot do what its peers can.
+        SickMember => "RegraftSickMember",
         /// `regraft notify test`.
         Test => "RegraftTest",
     }
@@ -139,6 +141,7 @@ pub fn subjects(view: &View, known: &Known, now: Timestamp) -> Subjects {
         .values()
         .filter_map(|it| escalation::of_dropped(view, it));
     let all = incidents
+        .chain(crate::sickness::of_members(view))
         .chain(dropped)
         .chain(freeze::of_repositories(view))
         .chain(pages::of_targets(view, known, now))

@@ -78,6 +78,8 @@ pub enum Feature {
     Checks,
     /// Statuses say which services are idle, and which hosts a route serves.
     Users,
+    /// Members report the abilities that they lack.
+    Abilities,
 }
 
 impl Feature {
@@ -91,7 +93,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | Rewrites | Checks | Rebuilds | Users => SIGHT_FORMAT,
+            Sight | Rewrites | Checks | Rebuilds | Users | Abilities => SIGHT_FORMAT,
         }
     }
 }

@@ -32,6 +32,7 @@ pub(super) struct Member {
     /// Pages of the engine on their way to receivers.
     pub(super) faults: super::notify::MemberFaults,
     pub(super) set_aside: super::set_aside::SetAside,
+    pub(super) probes: super::probe::Probes,
     pub(super) sessions: super::web::LocalSessions,
     pub(super) alerts: Alerts,
     /// When it last had proof that its state is the majority's.

@@ -23,6 +23,7 @@ mod review;
 mod rewritten;
 mod rollout;
 mod secrets;
+mod sick;
 mod sources;
 mod unconfigured;
 mod up;

@@ -13,5 +13,6 @@ mod freeze;
 mod lost_sources;
 mod planning;
 mod servers;
+mod sickness;
 mod timing;
 mod world;

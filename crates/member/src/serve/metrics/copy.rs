@@ -4,11 +4,13 @@ use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
     ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
-    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySourceAndPlace,
-    ByTargetAndState, Series,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, BySickness,
+    BySourceAndPlace, ByTargetAndState, Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;
+use regraft_model::MemberId;
+use regraft_model::ability::AbilityKind;
 use regraft_model::sight::EvidenceSource;
 use regraft_model::time::Timestamp;
 use regraft_state::view::View;
@@ -84,6 +86,7 @@ impl Series {
         match state::view(&member.replica) {
             Ok(mut view) => {
                 view.is_stale = documents::is_stale(member, documents::Asked::AsItIs);
+                self.copy_sicknesses(&view, status.voters.iter().copied().map(MemberId));
                 self.copy_incidents(&view);
                 self.score.copy(&view);
                 self.alerts.copy(&member.alerts.known(), &view);
@@ -130,6 +133,23 @@ impl Series {
         }
         for lost in view.lost_sources() {
             set(lost.spot.source, lost.place, lost.targets.len());
+        }
+    }
+
+    fn copy_sicknesses(&self, view: &View, members: impl Iterator<Item = MemberId>) {
+        let label = |member: MemberId, kind: AbilityKind| BySickness {
+            member: member.to_string(),
+            ability: kind.as_str(),
+        };
+        self.member_sick.clear();
+        for member in members {
+            for kind in AbilityKind::ALL {
+                self.member_sick.get_or_create(&label(member, *kind)).set(0);
+            }
+        }
+        for sickness in view.sicknesses() {
+            let label = label(sickness.member, sickness.ability.kind);
+            self.member_sick.get_or_create(&label).inc();
         }
     }
 
