@@ -1,6 +1,7 @@
 // `cargo xtask codegen` generates this file from the Rust types in crates/web/examples/documents.rs.
 
 export type AnyDocument =
+  | AbilityKind
   | Account
   | Answer
   | ApplicationAlerts
@@ -144,6 +145,7 @@ export type AnyDocument =
   | ShownAlert
   | ShownAlertmanager
   | ShownSilence
+  | SicknessDocument
   | SignInWays
   | Signal
   | SignalClass
@@ -168,6 +170,7 @@ export type AnyDocument =
   | Version
   | VersionChange
   | Via;
+export type AbilityKind = "disk" | "cluster" | "fetch" | "push" | "git-host" | "metrics";
 export type Answer =
   | "passed"
   | {
@@ -192,7 +195,8 @@ export type FailureClass =
   | "AlertFiring"
   | "RunFailed"
   | "RolloutAborted"
-  | "StalledWork";
+  | "StalledWork"
+  | "CheckFailing";
 export type SignalClass =
   | "Surge"
   | "AtMaximum"
@@ -232,6 +236,7 @@ export type Mode = "observe" | "propose" | "auto";
 export type ProblemSeverity = "warning" | "error";
 export type RepositoryName = string;
 export type Revision = string;
+export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
 export type Subject =
   | "all"
   | {
@@ -266,7 +271,6 @@ export type Remedy =
   | "shift_traffic"
   | "replace_node";
 export type Stage = "Waiting" | "Begun" | "Done" | "Failed" | "Expired" | "Lifted" | "Undone";
-export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
 export type SyncState = "Unknown" | "Synced" | "OutOfSync" | "Blocked" | "Unreachable" | "Suspended";
 export type VerifiedBy = "requests" | "readyPods";
 export type ReleaseVerdict = "Good" | "TooLittleTraffic" | "Replaced" | "Pending" | "Bad";
@@ -350,7 +354,11 @@ export type Metric =
   | "lostPackets"
   | "nodeDiskIo"
   | "nodeDiskPressure"
-  | "nodeLostPackets";
+  | "nodeLostPackets"
+  | "probeRequests"
+  | "requestsWithPath"
+  | "requestsWithoutPath"
+  | "sidecarRequests";
 export type Reach = "committed" | "uncommitted" | "observed" | "none";
 export type Role = "team" | "viewer" | "operator" | "admin";
 export type Trust = "unsafe" | "safe" | "too few to tell";
@@ -413,6 +421,7 @@ export interface ApplicationDetail {
   problems: Problem[];
   repository: RepositoryName;
   revisions: RevisionRow[];
+  state: TargetState;
   suspended: string | null;
   suspension: Suspension | null;
   targets: PageOfTargetRow;
@@ -512,6 +521,8 @@ export interface TargetRow {
   revision: Revision | null;
   since: Timestamp;
   state: TargetState;
+  stateMessage: string;
+  stateSince: Timestamp;
   suspended: string | null;
   sync: SyncState;
   unresolvedIncident?: IncidentId | null;
@@ -701,6 +712,15 @@ export interface ClusterDocument {
   message: string;
   metrics: MetricsSource | null;
   name: ClusterName;
+  states: {
+    blocked?: number;
+    failing?: number;
+    healthy?: number;
+    progressing?: number;
+    suspended?: number;
+    unknown?: number;
+    unreachable?: number;
+  };
   suspend: boolean;
   uid: string | null;
   version: string;
@@ -1029,7 +1049,15 @@ export interface MemberDocument {
   id: MemberId;
   lastContactMs: number | null;
   role: MemberRole;
+  sicknesses?: SicknessDocument[];
   trouble: string | null;
+}
+export interface SicknessDocument {
+  ability: AbilityKind;
+  message: string;
+  next: string;
+  since: Timestamp;
+  subject: string;
 }
 export interface MemberList {
   items: MemberDocument[];
