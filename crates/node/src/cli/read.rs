@@ -91,17 +91,21 @@ pub(super) async fn may_be_old(client: &mut Client, freshness: Freshness) -> Str
 }
 
 pub(super) async fn audit(mut client: Client, args: &AuditArgs) -> Result<(), Failure> {
+    let hides_bookkeeping = !args.all && args.output == Format::Table;
     let request = wire::AuditRequest {
         limit: args.limit,
         since: args.since.unwrap_or_default().0,
         until: args.until.unwrap_or_default().0,
-        hides_bookkeeping: !args.all && args.output == Format::Table,
+        hides_bookkeeping,
         consistency: consistency(args.freshness),
     };
     let document = document(client.audit(request).await)?;
     print(&output::render(&document, args.output, |document| {
         Ok(listing::audit(read(document)?, look().width))
     })?)?;
+    if hides_bookkeeping && std::io::IsTerminal::is_terminal(&std::io::stdout()) {
+        complain("The gaps in the numbers are routine entries. Add --all to list them.\n");
+    }
     warn_when_old(&mut client, args.freshness).await;
     Ok(())
 }
