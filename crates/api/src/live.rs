@@ -71,6 +71,9 @@ pub struct ContainerDocument {
     pub is_init: bool,
     /// How often it was restarted.
     pub restarts: u64,
+    /// Kubernetes' reason, such as `ImagePullBackOff`, while the container has never started. It has no log then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_started: Option<String>,
 }
 
 /// The events of a tree.
@@ -316,12 +319,20 @@ fn containers(pod: &Object) -> Vec<ContainerDocument> {
             // A runtime may report only the digest.
             let running = Some(text(&status["image"]))
                 .filter(|image| !image.is_empty() && !image.starts_with("sha256:"));
+            let restarts = status["restartCount"].as_u64().unwrap_or_default();
+            let has_run = restarts > 0 || status["lastState"]["terminated"].is_object();
+            let waiting = status["state"]["waiting"]["reason"].as_str();
             found.push(ContainerDocument {
                 name: text(&named["name"]),
                 image: running.unwrap_or_else(|| text(&named["image"])),
                 is_ready: status["ready"] == true,
                 is_init,
-                restarts: status["restartCount"].as_u64().unwrap_or_default(),
+                restarts,
+                not_started: if has_run {
+                    None
+                } else {
+                    waiting.map(str::to_owned)
+                },
             });
         }
     }
@@ -475,6 +486,21 @@ fn without_colours(line: &str) -> String {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn only_a_container_that_never_ran_says_why_it_has_not_started() {
+        let waiting = |reason: &str, restarts: u64| json!({"name": reason, "restartCount": restarts, "state": {"waiting": {"reason": reason}}});
+        let statuses = [
+            waiting("ImagePullBackOff", 0),
+            waiting("CrashLoopBackOff", 2),
+        ];
+        let pod = Object(json!({"status": {"containerStatuses": statuses}}));
+        let reasons = containers(&pod)
+            .into_iter()
+            .map(|container| container.not_started);
+        let expected = [Some("ImagePullBackOff".to_owned()), None];
+        assert_eq!(reasons.collect::<Vec<_>>(), expected);
+    }
 
     #[test]
     fn an_object_is_found_by_every_name_that_a_view_prints() {

@@ -8,7 +8,7 @@ use regraft_api::{
     standing,
 };
 use regraft_model::Cause;
-use regraft_model::finding::{Change, Finding};
+use regraft_model::finding::{Change, FailureClass, Finding};
 use regraft_model::incident::{Grade, Incident};
 use regraft_model::plan::{Action, Answer, Guard, GuardResult, Plan, Rejected};
 
@@ -291,6 +291,13 @@ fn commands(out: &mut Page, story: &Story, situation: &Situation) {
         situation.can_acknowledge || story.acknowledged_by.is_some(),
         situation.can_do_now && situation.can_retry,
     );
+    // A container that never starts has no log.
+    let never_starts = [FailureClass::ImagePull, FailureClass::ContainerConfig];
+    let details = if never_starts.map(Into::into).contains(&story.class) {
+        "events"
+    } else {
+        "logs"
+    };
     for (is_possible, purpose, command) in [
         (
             do_now,
@@ -310,7 +317,7 @@ fn commands(out: &mut Page, story: &Story, situation: &Situation) {
         (
             is_live && !situation.impact.is_empty(),
             "See the pods",
-            format!("regraft tree {name}; regraft logs {name}"),
+            format!("regraft tree {name}; regraft {details} {name}"),
         ),
     ] {
         if is_possible {

@@ -304,7 +304,18 @@ async fn logs(
             let tail = cluster.read_long_log(query).await;
             tail.map(|tail| (LogLine::all(&tail.text), tail.is_cut))
         });
-    let (lines, is_cut) = answered(key, reading.await)?;
+    // The tree may lag behind, so the cluster gets the question in any case.
+    let (lines, is_cut) = answered(key, reading.await).map_err(|refusal| {
+        let Some(reason) = &container.not_started else {
+            return refusal;
+        };
+        let message = format!(
+            "container {} of pod {} has no log, because it has never started ({reason})",
+            container.name, pod.object.name
+        );
+        let action = format!("`regraft events {}` shows why", key.application);
+        Refusal::not_possible("NotStarted", message, action)
+    })?;
     Ok(LogsDocument {
         cluster: key.cluster.clone(),
         pod: pod.object.name.clone(),
