@@ -42,7 +42,7 @@ pub(super) struct Checkout<'a> {
     pub(super) written: Vec<Found>,
     /// Templates of charts that mention the tool's Applications.
     pub(super) templates: Vec<String>,
-    /// A line for each broken file that may hold the tool's objects.
+    /// A line for each file that is too large, or that is broken and may hold the tool's objects.
     pub(super) unread: BTreeSet<String>,
     /// The documents that have an [`IMAGE_MARKER`].
     pub(super) marked: Vec<Found>,
@@ -126,12 +126,11 @@ impl<'a> Checkout<'a> {
                 }
                 continue;
             }
+            budget.refill_for(text.len());
             let (documents, problems) = budget.values(file, text.as_bytes());
-            // An import without the refused documents would look complete.
-            if let Some(refusal) = problems.iter().find(|problem| is_over_budget(problem)) {
-                return Err(Failure::problems(std::slice::from_ref(refusal)));
-            }
-            if let Some(problem) = problems.first().filter(|_| is_about_tool()) {
+            // The report names each refused file, because an import without it would look complete.
+            let refusal = problems.iter().find(|problem| is_over_budget(problem));
+            if let Some(problem) = refusal.or(problems.first().filter(|_| is_about_tool())) {
                 unread.insert(format!(
                     "{}: not read: {}",
                     problem.location, problem.message

@@ -295,3 +295,16 @@ fn a_folder_with_a_remote_is_imported_unless_its_own_files_need_flux() {
         "apps was not imported: regraft does not support `kustomize.toolkit.fluxcd.io/ssa: Merge`",
     );
 }
+
+#[test]
+fn a_file_that_exceeds_a_limit_is_named_and_the_rest_is_imported() {
+    let (text, aliases) = ("x".repeat(10_000), "*a, ".repeat(2_000));
+    let data = format!("text: &a {text}\ncopies: [{aliases}]\n");
+    let repository = file("a/data.yaml", &data) + &cluster("");
+    let repository = Repository::new(Tool::Flux, &repository);
+    let output = repository.import();
+    let report = output.stdout + &output.stderr;
+    says(&report, "a/data.yaml");
+    says(&report, "not read: the YAML aliases");
+    says(&repository.read(".regraft/flux.yaml"), "kind: Application");
+}

@@ -19,6 +19,8 @@ const REPEAT_FACTOR: usize = 2;
 pub(crate) const MAX_ERRORS: usize = 10_000;
 /// Files that are only inspected get this fraction of the values and bytes.
 const INSPECTION_DIVISOR: usize = 10;
+/// Bytes of memory that each byte of a working copy brings. Ordinary manifests take about 12, and compact JSON about 40.
+const BYTES_PER_FILE_BYTE: usize = 64;
 
 /// What a `serde_json::Value` takes without its content.
 const VALUE_BYTES: usize = 32;
@@ -84,6 +86,20 @@ impl YamlBudget {
             },
             ..Self::default()
         }
+    }
+
+    /// Makes room for the next file of a working copy, which may hold any number of applications.
+    ///
+    /// The room grows with the size of the files, but never beyond that of one application. Aliases get no more, so small files
+    /// still cannot take much memory together.
+    pub fn refill_for(&mut self, file_bytes: usize) {
+        let bytes = file_bytes.saturating_mul(BYTES_PER_FILE_BYTE);
+        self.left = Size {
+            values: self.left.values.saturating_add(file_bytes).min(MAX_VALUES),
+            bytes: self.left.bytes.saturating_add(bytes).min(MAX_BYTES),
+        };
+        self.errors_left = MAX_ERRORS;
+        self.exhausted = None;
     }
 
     pub(crate) fn note_errors(&mut self, count: usize) {
@@ -190,5 +206,31 @@ impl Excess {
             ),
         };
         problem(location, reason, message, action)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_working_copy_may_be_larger_than_an_application_but_one_file_may_not() {
+        let mut budget = YamlBudget::default();
+        let ordinary = Size {
+            values: 100_000,
+            bytes: 12 * MIB,
+        };
+        for _ in 0..100 {
+            budget.refill_for(MIB);
+            assert_eq!(budget.write(ordinary), Ok(()));
+        }
+        budget.refill_for(100 * MIB);
+        let huge = Size {
+            values: 1,
+            bytes: MAX_BYTES + 1,
+        };
+        assert_eq!(budget.write(huge), Err(Excess::Bytes));
+        budget.refill_for(MIB);
+        assert_eq!(budget.end(), None);
     }
 }
