@@ -34,8 +34,13 @@ func newWatch(line *line, asked request, memoryMax uint64) *watch {
 	return w
 }
 
-// running says which file the build is at.
-func (w *watch) running(file string) { w.current.Store(file) }
+// running says which file the build is at. The other side hears it too, because one huge allocation ends this process
+// before the watch can speak.
+func (w *watch) running(file string) {
+	if before := w.current.Swap(file); before != file && file != "" && w.asked.ReportsFiles {
+		w.line.say(message{Running: file})
+	}
+}
 
 func (w *watch) stop() { close(w.done) }
 

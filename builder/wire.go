@@ -22,6 +22,8 @@ type message struct {
 	Ready *ready `json:"ready,omitempty"`
 	// Look asks what stands at paths; the answer is a list of nodes in the same order.
 	Look []ask `json:"look,omitempty"`
+	// Running names the file that the build has reached, if the request asks for that. It gets no answer.
+	Running string `json:"running,omitempty"`
 	// Built ends a build.
 	Built *built `json:"built,omitempty"`
 }
@@ -71,6 +73,8 @@ type request struct {
 	Deployer   deployerOptions   `json:"deployer"`
 	// Existing asks for the objects with the generated values of one cluster.
 	Existing *existing `json:"existing,omitempty"`
+	// ReportsFiles asks for Running messages, which an older regraft does not understand.
+	ReportsFiles bool `json:"reportsFiles,omitempty"`
 }
 
 type tool string

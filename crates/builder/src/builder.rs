@@ -107,6 +107,7 @@ impl Builder {
             path,
             tool,
             patience_ms: u64::try_from(self.limits.patience.as_millis()).unwrap_or(u64::MAX),
+            reports_files: true,
             decryption,
             options,
         };
@@ -166,15 +167,16 @@ impl Builder {
                 Err(Unanswered::Ended { said, .. }) => format!("was aborted: {said}"),
                 Err(Unanswered::Late(overrun)) => overrun.to_string(),
             };
+            let last_file = process.last_file.take();
             let problem = Problem {
                 location: Location {
-                    file: request.path.to_owned(),
+                    file: last_file.unwrap_or_else(|| request.path.to_owned()),
                     ..Location::default()
                 },
                 severity: Severity::Error,
                 reason: "BuildFailed".to_owned(),
                 message: format!("{} {why}", request.tool.name()),
-                action: "look for a loop, or a number that is too large, in its files".to_owned(),
+                action: "look for a loop, or a number that is too large, in it and in the files that it reads".to_owned(),
             };
             let built = Built {
                 problems: vec![problem],

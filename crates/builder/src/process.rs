@@ -26,6 +26,8 @@ pub(crate) struct Process {
     child: Mutex<Child>,
     to: ChildStdin,
     from: BufReader<ChildStdout>,
+    /// The file that its last build reached, and so the likely cause if that build has no answer.
+    pub(crate) last_file: Option<String>,
 }
 
 /// Why a build has no answer.
@@ -65,6 +67,7 @@ impl Process {
             child: Mutex::new(child),
             to,
             from: BufReader::new(from),
+            last_file: None,
         };
         let Self { child, from, .. } = &mut process;
         let (heard, _) = within(child, START_PATIENCE, || receive(from));
@@ -103,12 +106,14 @@ impl Process {
             files,
             room: MAX_READ_BYTES,
             inputs: Inputs::default(),
+            last_file: None,
         };
         let patience = Duration::from_millis(request.patience_ms) + GRACE;
         let Self {
             child, to, from, ..
         } = self;
         let (answer, overrun) = within(child, patience, || talk(to, from, request, &mut reading));
+        self.last_file = reading.last_file.take();
         match answer {
             Ok(answer) => Ok((answer, reading.inputs)),
             Err(Broken::Files(error)) => Err(Unanswered::Files(error)),
@@ -173,6 +178,10 @@ fn talk(
         if let Some(answer) = message.built {
             return Ok(answer);
         }
+        if let Some(file) = message.running {
+            reading.last_file = Some(file);
+            continue;
+        }
         let asked = message.look.ok_or(Broken::Line)?;
         let nodes = asked.into_iter().map(|ask| reading.node(ask));
         let nodes: Result<Vec<Node>, Error> = nodes.collect();
@@ -186,6 +195,8 @@ struct Reading<'a> {
     /// Bytes that it may still read.
     room: usize,
     inputs: Inputs,
+    /// The file that the helper has named last.
+    last_file: Option<String>,
 }
 
 impl Reading<'_> {

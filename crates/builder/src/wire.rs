@@ -23,6 +23,8 @@ const MAX_MESSAGE_BYTES: usize = 128 * 1024 * 1024;
 pub(crate) struct Message {
     pub(crate) ready: Option<Ready>,
     pub(crate) look: Option<Vec<Ask>>,
+    /// The file that the build has reached.
+    pub(crate) running: Option<String>,
     pub(crate) built: Option<Answer>,
 }
 
@@ -84,6 +86,8 @@ pub(crate) struct Request<'a> {
     pub(crate) path: &'a str,
     pub(crate) tool: Tool,
     pub(crate) patience_ms: u64,
+    /// Asks for [`Message::running`]. An older helper ignores it.
+    pub(crate) reports_files: bool,
     pub(crate) decryption: &'a Decryption,
     #[serde(flatten)]
     pub(crate) options: &'a Options,

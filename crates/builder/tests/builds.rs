@@ -246,7 +246,7 @@ fn waiting_does_not_count_against_the_time_limit() {
 }
 
 #[test]
-fn a_template_that_fills_the_memory_is_a_problem_of_its_chart() {
+fn a_template_that_fills_the_memory_is_named() {
     for body in [
         // Slowly, and at once.
         "{{ range until 2000000 }}{{ repeat 1000 \"x\" }}{{ end }}",
@@ -258,7 +258,7 @@ fn a_template_that_fills_the_memory_is_a_problem_of_its_chart() {
         let found = (problem.location.file.as_str(), problem.reason.as_str());
         let expected = [
             ("shop/templates/a.yaml", "TooLarge"),
-            ("shop", "BuildFailed"),
+            ("shop/templates/a.yaml", "BuildFailed"),
         ];
         println!("{problem}");
         assert!(expected.contains(&found), "{problem}");

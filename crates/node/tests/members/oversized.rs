@@ -130,8 +130,12 @@ fn a_chart_that_outgrows_the_cap_is_stopped_at_its_template() {
         ("shop/Chart.yaml", CHART),
         ("shop/templates/a.yaml", template),
     ]);
-    // A single allocation may pass the hard limit before the helper looks, and then only the chart's folder is known.
-    check_refusal(folder.path(), &["render", "shop"], "shop", "memory");
+    check_refusal(
+        folder.path(),
+        &["render", "shop"],
+        "templates/a.yaml",
+        "memory",
+    );
 }
 
 #[test]
