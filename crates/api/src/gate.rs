@@ -9,6 +9,10 @@ use regraft_model::{ApplicationName, ClusterName, Revision, words};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// The gate never compares a version with an encrypted image, because its answer would confirm a guess.
+const HIDDEN_VERSION: &str = "regraft cannot tell whether the version is deployed, because an image or the chart comes from an encrypted value";
+const HIDDEN_VERSION_NEXT: &str = "if the version is that one, use --revision instead of --version";
+
 words! {
     /// The answer of a gate, from the best to the worst.
     pub enum GateResult {
@@ -109,6 +113,15 @@ impl GateQuery {
                     "a later release is running, and regraft has no result for this one".to_owned(),
                 ),
                 (None, Awaited::Unknown(why)) => (GateResult::Pending, format!("{why}{unseen}")),
+                (None, Awaited::Version)
+                    if releases.has_hidden_versions
+                        && !releases.obstacles.contains_key(cluster) =>
+                {
+                    (
+                        GateResult::Pending,
+                        format!("{HIDDEN_VERSION}{unseen}; {HIDDEN_VERSION_NEXT}"),
+                    )
+                }
                 (None, _) => {
                     let obstacle = releases.obstacles.get(cluster);
                     let why = obstacle.map_or(unseen, |why| crate::after_colon(why));
@@ -300,6 +313,27 @@ mod tests {
                 Pending,
                 "eu: Deployment worker is scaled to zero, so its newest change has no result until it runs"
             )
+        );
+    }
+
+    #[test]
+    fn a_gate_says_that_an_encrypted_image_may_hide_its_version() {
+        let releases = Releases {
+            clusters: [("eu".into(), vec![Release::default()])].into(),
+            has_hidden_versions: true,
+            ..Releases::default()
+        };
+        let query = GateQuery {
+            version: "web:2".to_owned(),
+            ..GateQuery::default()
+        };
+        let GateDocument {
+            result, message, ..
+        } = query.answer(&Awaited::Version, &releases);
+        assert_eq!(result, Pending);
+        assert!(
+            message.contains("an encrypted value") && message.contains("--revision"),
+            "{message}"
         );
     }
 

@@ -33,6 +33,8 @@ pub struct Releases {
     pub suspicions: BTreeMap<ClusterName, IncidentId>,
     /// The source that regraft has lost for a cluster, and the cause, as a clause.
     pub blind_spots: BTreeMap<ClusterName, String>,
+    /// Whether an image or the chart of the application comes from an encrypted value. No release lists such a version.
+    pub has_hidden_versions: bool,
 }
 
 /// The answer to `regraft history`.

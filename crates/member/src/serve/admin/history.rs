@@ -180,7 +180,27 @@ impl Visible {
                 )
                 .unwrap_or_else(Awaited::Unknown)
         };
+        let answer = query.answer(&awaited, &releases);
+        let has_arrived = answer.clusters.iter().all(|gate| gate.verdict.is_some());
+        if has_arrived || query.version.is_empty() {
+            return Ok(answer);
+        }
+        // Without an answer from Git the gate is pending all the same, and only its reason is less exact.
+        let hides = timeout(GIT_BOUND, self.has_hidden_versions(member)).await;
+        releases.has_hidden_versions = hides.is_ok_and(|hides| hides == Some(true));
         Ok(query.answer(&awaited, &releases))
+    }
+
+    /// None if this member cannot read the application's files.
+    async fn has_hidden_versions(&self, member: &Member) -> Option<bool> {
+        let head = self.head.clone()?;
+        let commits = Commits::of(member, &self.name).await?;
+        let files = commits
+            .git
+            .files(head, commits.application.clone())
+            .await
+            .ok()?;
+        Some(!files.secret_references.is_empty())
     }
 
     fn check(&self, query: &GateQuery) -> Result<(), Refusal> {
