@@ -376,12 +376,14 @@ impl<'a> Carriers<'a> {
                 carriers.idle.push(Idle {
                     key,
                     untried,
-                    versions: Version::all_in(object),
+                    versions: Version::public_in(object, &rendered.files),
                     in_git: Parking::in_spec(object),
                 });
             } else if !key.workload_kind().runs_once() {
                 // A migration with the same image says nothing about the server.
-                carriers.running_versions.extend(Version::all_in(object));
+                carriers
+                    .running_versions
+                    .extend(Version::public_in(object, &rendered.files));
                 carriers.running.push(key);
             }
         }

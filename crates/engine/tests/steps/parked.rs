@@ -276,3 +276,22 @@ spec:
     let marks = shop.view().bad_versions.values();
     assert_eq!(Vec::from_iter(marks.map(|mark| mark.is_weakened)), [false]);
 }
+
+#[test]
+fn a_decrypted_value_does_not_pass_the_version_of_a_parked_workload() {
+    let decrypted = |web, worker, replicas| {
+        let [(name, text)] = files(web, worker, replicas);
+        let marked = "metadata: {annotations: {regraft.dev/confidential: salt}, name: worker";
+        assert_contains(&text, "metadata: {name: worker");
+        [(name, text.replacen("metadata: {name: worker", marked, 1))]
+    };
+    let mut shop = Services::of(&decrypted(1, 1, 2));
+    for (web, worker) in [(1, 1), (2, 2)] {
+        shop.push(&decrypted(web, worker, 0));
+        shop.settle("web");
+        stop(&mut shop, "worker");
+        shop.wait(30);
+    }
+    let release = release(&shop);
+    assert!(release.leaves_untried("worker:2") && !release.leaves_untried("web:2"));
+}
