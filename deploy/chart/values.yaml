@@ -211,7 +211,8 @@ log:
   format: json
   level: info
 
-# Merged into each member's file: sources, decryption, metrics, logStores, notifications, alertmanagers, alertTopics, teams, receive.tls.
+# Merged into each member's file: sources, redirects, decryption, metrics, logStores, notifications, alertmanagers, alertTopics,
+# teams, receive.tls.
 extraConfig: {}
 #  notifications:
 #    receivers: [{ name: team, slack: { urlFile: /secrets/slack/url } }]

@@ -11,7 +11,11 @@ use std::collections::BTreeMap;
 const SCHEMES: [&str; 5] = ["oci", "https", "http", "ssh", "file"];
 
 impl Check<'_> {
-    pub(super) fn access(&mut self, sources: &[schema::Source]) -> Vec<Access> {
+    pub(super) fn access(
+        &mut self,
+        sources: &[schema::Source],
+        redirects: schema::Redirects,
+    ) -> Vec<Access> {
         let mut urls = BTreeMap::new();
         let access = |source: &schema::Source| {
             let (url, given) = (&source.url, &source.credentials);
@@ -47,7 +51,9 @@ impl Check<'_> {
                 token_service: source.token_service.as_ref().map(|it| it.value.clone()),
             })
         };
-        sources.iter().filter_map(access).collect()
+        let of_all =
+            matches!(redirects, schema::Redirects::Listed).then(Access::restricting_all_redirects);
+        sources.iter().filter_map(access).chain(of_all).collect()
     }
 
     /// The scheme of a URL. It needs a host: `https://` alone would send the credentials everywhere.

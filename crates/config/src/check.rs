@@ -59,7 +59,7 @@ pub(super) fn check(
 pub(super) fn check_access(
     file: &str,
     folder: &Path,
-    sources: &[schema::Source],
+    written: &schema::OnlySources,
 ) -> Result<Vec<regraft_source::Access>, Vec<Problem>> {
     let mut check = Check {
         file,
@@ -68,7 +68,7 @@ pub(super) fn check_access(
         problems: Vec::new(),
         warnings: Vec::new(),
     };
-    let access = check.access(sources);
+    let access = check.access(&written.sources, written.redirects);
     check
         .problems
         .is_empty()
@@ -109,7 +109,7 @@ impl Check<'_> {
         self.needs_tls(&schema, raft, admin.as_ref());
         let members = self.members(MemberId(id), &schema.peers, raft, admin.as_ref());
         let repositories = self.repositories(schema.repositories);
-        let sources = self.access(&schema.sources);
+        let sources = self.access(&schema.sources, schema.redirects);
         let decryption = self.decryption(&schema.decryption, &repositories);
         let clusters = self.clusters(schema.clusters, &schema.listen);
         let alongside = schema

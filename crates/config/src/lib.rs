@@ -225,12 +225,12 @@ pub fn data_dir(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.join(schema.data_dir.value))
 }
 
-/// Reads only `sources`, so that a person's or a pipeline's file needs no other field.
+/// Reads only `sources` and `redirects`, so that a person's or a pipeline's file needs no other field.
 pub fn read_access(path: &Path) -> Result<Vec<regraft_source::Access>, Vec<Problem>> {
     let file = path.display().to_string();
     let read = parse::parse_as::<schema::OnlySources>(&file, &text(path)?);
-    let sources = read.map_err(|mistake| vec![mistake.problem])?.sources;
-    check::check_access(&file, path.parent().unwrap_or(Path::new("")), &sources)
+    let written = read.map_err(|mistake| vec![mistake.problem])?;
+    check::check_access(&file, path.parent().unwrap_or(Path::new("")), &written)
 }
 
 fn text(path: &Path) -> Result<String, Vec<Problem>> {

@@ -61,6 +61,10 @@ pub(super) struct File {
     /// Example: `[]`.
     #[serde(default)]
     pub(super) sources: Vec<Source>,
+    /// With `listed`, no server may [redirect a download](../reference/deploying.md#redirects), except to itself and to URLs under
+    /// `sources`. With `any`, each entry of `sources` decides. Default: `any`. Example: `listed`.
+    #[serde(default)]
+    pub(super) redirects: Redirects,
     /// Private keys for files that SOPS encrypted. Example: `[]`.
     #[serde(default)]
     pub(super) decryption: Vec<Decryption>,
@@ -251,6 +255,8 @@ pub(super) struct Webhook {
 pub(super) struct OnlySources {
     #[serde(default)]
     pub(super) sources: Vec<Source>,
+    #[serde(default)]
+    pub(super) redirects: Redirects,
 }
 
 /// How to reach the [sources](../deploy/sources.md#credentials) at or below one URL. Public ones need no entry.

@@ -477,3 +477,20 @@ fn aliases_that_repeat_megabytes_are_refused_at_their_line_and_ordinary_ones_wor
     assert!(refusal.starts_with("member.yaml:5:"), "{refusal}");
     assert!(refusal.contains("aliases"), "{refusal}");
 }
+
+#[test]
+fn members_and_commands_read_the_setting_that_restricts_all_redirects() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("regraft.yaml");
+    let restriction = regraft_source::Access::restricting_all_redirects();
+    for (setting, expected) in [("", vec![]), ("redirects: listed\n", vec![restriction.url])] {
+        std::fs::write(&path, format!("{GOOD}{setting}")).unwrap();
+        for access in [
+            read(&path, Purpose::Run).unwrap().sources,
+            read_access(&path).unwrap(),
+        ] {
+            let urls: Vec<String> = access.into_iter().map(|entry| entry.url).collect();
+            assert_eq!(urls, expected);
+        }
+    }
+}

@@ -23,6 +23,21 @@ pub struct Access {
     pub verifier: Option<Arc<dyn Verifier>>,
 }
 
+/// The URL of the entry that restricts all servers. No source has this scheme, so the entry covers and allows none.
+pub(crate) const ALL_SERVERS: &str = "*://*";
+
+impl Access {
+    /// An entry that gives [`Redirects::Listed`] to every server, also to those without an entry.
+    #[must_use]
+    pub fn restricting_all_redirects() -> Self {
+        Self {
+            url: ALL_SERVERS.to_owned(),
+            redirects: Redirects::Listed,
+            ..Self::default()
+        }
+    }
+}
+
 /// Where a server may lead a download.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Redirects {

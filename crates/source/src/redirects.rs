@@ -1,6 +1,6 @@
 //! Where a server may lead a download: by a redirect, an entry of its index, its next page of tags, or its token service.
 
-use crate::access::{Access, Redirects, covers, normal, server_of};
+use crate::access::{ALL_SERVERS, Access, Redirects, covers, normal, server_of};
 use crate::error::Error;
 use crate::http::shown;
 use url::Url;
@@ -18,7 +18,8 @@ impl<'a> Destinations<'a> {
     /// redirect from there.
     pub(crate) fn for_source(access: &'a [Access], source: &str) -> Self {
         let restricts = |entry: &Access| {
-            entry.redirects == Redirects::Listed && is_same_server(&entry.url, source)
+            let applies = entry.url == ALL_SERVERS || is_same_server(&entry.url, source);
+            applies && entry.redirects == Redirects::Listed
         };
         if access.iter().any(restricts) {
             Self::Listed(access)

@@ -44,6 +44,22 @@ fn a_chart_is_redirected_only_to_a_listed_server() {
 }
 
 #[test]
+fn one_setting_restricts_the_redirects_of_servers_without_an_entry() {
+    let (home, storage) = (server(&[]), server(&["1.0.0"]));
+    let origin = storage.origin();
+    home.answer(move |request| Some(redirect(&format!("{origin}{}", request.path))));
+    let mut world = World::new(&chart(&home.http_url(), "1.0.0"));
+    world
+        .config
+        .access
+        .push(Access::restricting_all_redirects());
+    fails(world.lock(Pins::Keep), &["`redirects: listed`"]);
+    assert!(storage.requests().is_empty());
+    list(&mut world, &storage.origin(), Redirects::Any);
+    world.lock(Pins::Keep).unwrap();
+}
+
+#[test]
 fn an_index_leads_only_to_a_listed_server() {
     let (home, storage) = (server(&[]), server(&["1.0.0"]));
     let archive = format!("{}/web-1.0.0.tgz", storage.http_url());
