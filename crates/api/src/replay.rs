@@ -6,7 +6,7 @@ use regraft_model::plan::Plan;
 use regraft_model::text::{one_line, truncate};
 use regraft_model::time::Timestamp;
 use regraft_model::words;
-use regraft_remedy::{Decided, Record};
+use regraft_remedy::{Decided, Record, has_same_message};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -148,8 +148,8 @@ impl Replayed {
     pub fn is_of(record: &Record, incident: &Incident) -> bool {
         let is_taken = match &record.decided {
             Decided::Plan(plan) => plans(incident).any(|it| {
-                (&it.id, &it.parent, &it.diff_hash, &it.message)
-                    == (&plan.id, &plan.parent, &plan.diff_hash, &plan.message)
+                (&it.id, &it.parent, &it.diff_hash) == (&plan.id, &plan.parent, &plan.diff_hash)
+                    && has_same_message(it, plan)
             }),
             Decided::Escalation { reason, .. } => incident.ended_for(reason),
             Decided::Other(_) => false,

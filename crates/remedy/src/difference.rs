@@ -57,6 +57,18 @@ pub fn hide_rendered_values(plan: &mut Plan, may_see: impl Fn(&ApplicationName) 
     plan.message = message;
 }
 
+/// Whether two plans have the same message, whichever rendered values [`hide_rendered_values`] has removed from either.
+#[must_use]
+pub fn has_same_message(one: &Plan, other: &Plan) -> bool {
+    around_rendered_values(&one.message) == around_rendered_values(&other.message)
+}
+
+fn around_rendered_values(message: &str) -> (&str, Vec<&str>) {
+    let (before, rest) = message.split_once(HEADING).unwrap_or((message, ""));
+    let after = rest.lines().skip_while(|line| line.starts_with(INDENT));
+    (before, after.collect())
+}
+
 fn changes_too(name: &ApplicationName) -> String {
     format!("Application {name} changes too:")
 }

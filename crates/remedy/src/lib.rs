@@ -60,7 +60,7 @@ pub use bots::{BOT_REPEATS, BotSearch, UNDONE_BY_BOT, bot_page, named_versions, 
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
 pub use decide::decide;
-pub use difference::{hide_rendered_values, rendered_difference};
+pub use difference::{has_same_message, hide_rendered_values, rendered_difference};
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use explain::bottleneck::bottleneck;
 pub use explain::{

@@ -126,6 +126,19 @@ fn a_team_reads_only_the_rendered_values_of_its_own_applications() {
 }
 
 #[test]
+fn a_replay_recognises_the_plan_that_a_team_sees() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&["kiosk"]);
+    let whole = repository.plan(&mut scenario);
+    let mut seen = whole.clone();
+    crate::hide_rendered_values(&mut seen, |name| *name == whole.application);
+    assert_ne!(seen.message, whole.message);
+    assert!(crate::has_same_message(&seen, &whole));
+    seen.message.push_str("Another ending\n");
+    assert!(!crate::has_same_message(&seen, &whole));
+}
+
+#[test]
 fn an_approval_counts_only_with_rights_on_every_reader() {
     let mut repository = bad_base();
     let mut scenario = repository.failing(&["kiosk"]);
