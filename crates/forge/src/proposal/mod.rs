@@ -153,6 +153,14 @@ pub fn next(story: &Story, record: &Record, seen: &Seen) -> Step {
         {
             judge_closing(story, repair, closing)
         }
+        // While its files are untouched, the new planning will have the diff that the person has closed.
+        (Phase::Open, PullState::Closed)
+            if record.left.is_none()
+                && !shows_other_diff(story, repair, pull)
+                && closing.is_none_or(|closing| closing.is_untouched) =>
+        {
+            judge_closing(story, repair, closing)
+        }
         (Phase::Proposed, PullState::Open) if is_outdated(story, repair, pull) => Step::Describe,
         (Phase::Proposed, PullState::Open) if !record.is_labelled => Step::Label,
         (Phase::Proposed, PullState::Open) if record.asked != text::version(repair) => Step::Ask,
@@ -167,12 +175,14 @@ fn is_outdated(story: &Story, repair: &Repair, pull: &Pull) -> bool {
     begins(&text::marker_start(story)) && !begins(&whole) && !begins(&text::mark(story, repair))
 }
 
-fn is_of_other_planning(story: &Story, repair: &Repair, pull: &Pull) -> bool {
-    let rest = pull.body.strip_prefix(&text::marker_start(story));
-    rest.is_some_and(|it| !it.starts_with(&text::version(repair)))
+/// A veto is bound to the diff, like an approval, so the parent of the planning plays no part.
+fn shows_other_diff(story: &Story, repair: &Repair, pull: &Pull) -> bool {
+    let version = pull.body.strip_prefix(&text::marker_start(story));
+    let parts = version.and_then(|version| version.split_once('/'));
+    parts.is_some_and(|(_parent, rest)| !rest.starts_with(text::hash(repair)))
 }
 
-/// A new planning gets a new pull request.
+/// A new planning gets a new pull request, unless a person has closed the same diff.
 fn closed(
     story: &Story,
     repair: &Repair,
@@ -183,8 +193,8 @@ fn closed(
     match &record.left {
         Some(version) if *version == text::version(repair) => return Step::Rest,
         Some(_) => return Step::Open,
-        // Nobody has seen this planning. It also restores a branch whose deletion may have closed the pull request.
-        None if is_of_other_planning(story, repair, pull) => return Step::Open,
+        // Nobody has seen this diff, and no approval covers it.
+        None if shows_other_diff(story, repair, pull) => return Step::Open,
         None => {}
     }
     judge_closing(story, repair, closing)

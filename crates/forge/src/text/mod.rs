@@ -317,7 +317,7 @@ fn rendered(repair: &Repair) -> String {
     repair.rendered.iter().map(line).collect()
 }
 
-fn hash(repair: &Repair) -> &str {
+pub(crate) fn hash(repair: &Repair) -> &str {
     let hash = &repair.diff_hash;
     hash.get(..HASH_CHARS_SHOWN).unwrap_or(hash)
 }

@@ -85,8 +85,23 @@ fn only_a_persons_closing_of_a_waiting_proposal_is_a_veto() {
     for story in [committed(), superseded()] {
         assert!(matches!(closed(&story, &record, |_| {}), Step::Tell(_)));
     }
+}
+
+#[test]
+fn a_closing_while_the_same_diff_is_planned_again_is_a_veto() {
     let planning = changed(|story, _| (story.phase, story.can_approve) = (Phase::Open, false));
-    assert_eq!(closed(&planning, &record, |_| {}), Step::Rest);
+    for story in [&planning, &replanned()] {
+        let seen = Seen::Pull(pull(PullState::Closed, &proposed()), None);
+        assert_eq!(next(story, &record(), &seen), Step::Inquire);
+        assert_eq!(closed(story, &record(), |it| it.for_ms -= 1), Step::Rest);
+        assert_eq!(closed(story, &record(), |_| {}), Step::Veto("alice".into()));
+        let deleted = closed(story, &record(), |it| it.has_branch = false);
+        assert!(matches!(deleted, Step::Leave(_)), "{deleted:?}");
+    }
+    // A commit to its files has made the closed diff obsolete.
+    let is_obsolete =
+        |it: &mut Closing| (it.is_untouched, it.for_ms) = (false, GRACE_AFTER_COMMIT_MS);
+    assert_eq!(closed(&planning, &record(), is_obsolete), Step::Rest);
 }
 
 #[test]
@@ -100,8 +115,11 @@ fn a_pull_request_that_was_left_closed_is_replaced_only_for_a_new_planning() {
 }
 
 #[test]
-fn the_closing_of_an_earlier_planning_vetoes_no_later_one() {
-    assert_eq!(closed(&replanned(), &record(), |_| {}), Step::Open);
+fn the_closing_of_one_diff_vetoes_no_other() {
+    let other = changed(|_, repair| {
+        (repair.parent, repair.diff_hash) = (commit("c"), "e".repeat(64));
+    });
+    assert_eq!(closed(&other, &record(), |_| {}), Step::Open);
     let without_diff = changed(|_, repair| repair.diff.clear());
     let seen = Seen::Pull(pull(PullState::Closed, &without_diff), None);
     assert_eq!(next(&proposed(), &record(), &seen), Step::Inquire);
