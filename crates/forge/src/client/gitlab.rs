@@ -13,6 +13,10 @@ use serde_json::{Value, json};
 
 /// The lowest role that opens merge requests.
 const DEVELOPER: u32 = 30;
+/// The sources of the pipelines that GitLab's CI can start for a merge request.
+const CI_SOURCES: [&str; 2] = ["push", "merge_request_event"];
+/// The default place of a project's CI configuration.
+const CI_FILE: &str = ".gitlab-ci.yml";
 /// GitLab's words for a status that has this state already.
 const SAME_STATE: &str = "Cannot transition status";
 
@@ -130,6 +134,7 @@ impl GitLab<'_> {
     pub(super) fn status_target(
         &self,
         number: u64,
+        branch: &str,
         commit: &Revision,
     ) -> Result<Option<StatusTarget>, Error> {
         let request: WithPipeline = self.request("read a merge request", number).get()?;
@@ -145,6 +150,7 @@ impl GitLab<'_> {
         });
         Ok(Some(StatusTarget::MergeRequest {
             number,
+            branch: branch.to_owned(),
             commit: commit.clone(),
             pipeline: pipeline.map(|pipeline| Pipeline {
                 id: pipeline.id,
@@ -152,6 +158,23 @@ impl GitLab<'_> {
                 reference: pipeline.reference,
             }),
         }))
+    }
+
+    /// Whether GitLab's CI has never run in the project, and the commit does not set it up. The project's settings cannot tell:
+    /// only maintainers may read whether Auto DevOps is on.
+    pub(super) fn lacks_ci(&self, commit: &Revision) -> Result<bool, Error> {
+        for source in CI_SOURCES {
+            let call = self.0.project("list pipelines", &["pipelines"]);
+            let call = call.with("source", source).with("per_page", "1");
+            match call.get::<Vec<Value>>() {
+                Ok(pipelines) if pipelines.is_empty() => {}
+                Err(error) if !error.is_objection() => return Err(error),
+                _ => return Ok(false),
+            }
+        }
+        let path = ["repository", "files", CI_FILE];
+        let call = self.0.project("look for the CI configuration", &path);
+        Ok(call.with("ref", &commit.0).find::<Value>()?.is_none())
     }
 
     /// The state of a context in one pipeline. Other pipelines of the commit may have it too.

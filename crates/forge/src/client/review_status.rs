@@ -1,7 +1,7 @@
 //! Puts the statuses of a review where the forge looks before it merges.
 //!
-//! Guarantees: on GitLab, regraft creates no pipeline for a merge request. A second pipeline would be ignored, or its success would
-//! stand in for the tests. A failure that no pipeline takes becomes a comment.
+//! Guarantees: on GitLab, regraft creates a pipeline for a merge request only in a project without CI. Elsewhere a second pipeline
+//! would be ignored, or its success would stand in for the tests. A failure that no pipeline takes becomes a comment.
 
 use super::gitlab::GitLab;
 use super::{Forge, Pull};
@@ -41,6 +41,8 @@ pub enum StatusTarget {
     MergeRequest {
         /// Its number.
         number: u64,
+        /// Its source branch.
+        branch: String,
         /// The commit that the status is about.
         commit: Revision,
         /// Its head pipeline, if that can take a status.
@@ -115,7 +117,9 @@ impl Forge {
     /// Any [`Error`].
     pub fn status_target(&self, candidate: &Candidate) -> Result<Option<StatusTarget>, Error> {
         match (self.project().kind, candidate.pull) {
-            (Kind::GitLab, Some(number)) => GitLab(&self.0).status_target(number, &candidate.head),
+            (Kind::GitLab, Some(number)) => {
+                GitLab(&self.0).status_target(number, &candidate.branch, &candidate.head)
+            }
             _ => Ok(Some(StatusTarget::Commit {
                 commit: candidate.head.clone(),
                 branch: candidate.branch.clone(),
@@ -147,24 +151,31 @@ impl Forge {
     /// # Errors
     /// Any [`Error`].
     pub fn set_status_at(&self, target: &StatusTarget, status: &Status) -> Result<(), Error> {
-        let (number, commit, pipeline) = match target {
+        let (number, branch, commit, pipeline) = match target {
             StatusTarget::Commit { commit, branch } => {
                 return self.set_status(commit, branch, status);
             }
             StatusTarget::MergeRequest {
                 number,
+                branch,
                 commit,
                 pipeline,
-            } => (*number, commit, pipeline.as_ref()),
+            } => (*number, branch, commit, pipeline.as_ref()),
         };
-        let is_in_pipeline =
-            match pipeline.map(|pipeline| GitLab(&self.0).set_status_in(pipeline, status)) {
-                Some(Ok(())) => true,
-                // A pipeline of a protected branch takes statuses only from users who may merge into it.
-                Some(Err(error)) if error.is_objection() => false,
-                Some(Err(error)) => return Err(error),
-                None => false,
-            };
+        let gitlab = GitLab(&self.0);
+        let posted = match pipeline {
+            Some(pipeline) => Some(gitlab.set_status_in(pipeline, status)),
+            // GitLab makes a pipeline for the status. Without one, "Pipelines must succeed" would let nothing merge.
+            None if gitlab.lacks_ci(commit)? => Some(self.set_status(commit, branch, status)),
+            None => None,
+        };
+        let is_in_pipeline = match posted {
+            Some(Ok(())) => true,
+            // A pipeline of a protected branch takes statuses only from users who may merge into it.
+            Some(Err(error)) if error.is_objection() => false,
+            Some(Err(error)) => return Err(error),
+            None => false,
+        };
         let needs_comment = status.state == State::Failure && !is_in_pipeline;
         let marker = format!("<!-- regraft status {} -->", status.context);
         let mut page = summary(&marker, commit, status);

@@ -8,6 +8,9 @@ use serde_json::{Value, json};
 const REQUEST: &str = "GET /merge_requests/7";
 const NOTES: &str = "GET /merge_requests/7/notes?per_page=50&page=1";
 const NEW_NOTE: &str = r#"POST /merge_requests/7/notes {"body":"…"}"#;
+const PUSHES: &str = "GET /pipelines?source=push&per_page=1";
+const REQUEST_PIPELINES: &str = "GET /pipelines?source=merge_request_event&per_page=1";
+const CI_FILE: &str = "GET /repository/files/.gitlab-ci.yml?ref=abc";
 
 fn status(state: State) -> Status {
     Status {
@@ -76,10 +79,45 @@ fn without_a_usable_pipeline_a_failure_is_a_comment_and_a_success_creates_nothin
         pipeline("old", "refs/merge-requests/7/head", "success"),
         pipeline("abc", "bump", "skipped"),
     ] {
-        let mut script = vec![with_pipeline(&pipeline), (NOTES, ok(json!([])))];
+        let mut script = vec![
+            with_pipeline(&pipeline),
+            (PUSHES, ok(json!([{"id": 1}]))),
+            (NOTES, ok(json!([]))),
+        ];
         set(script.clone(), State::Success);
         script.push((NEW_NOTE, ok(json!({}))));
         set(script, State::Failure);
+    }
+}
+
+#[test]
+fn a_status_makes_a_pipeline_only_where_ci_has_never_run_and_is_not_set_up() {
+    let none = || ok(json!([]));
+    let unused = [(PUSHES, none()), (REQUEST_PIPELINES, none())];
+    let without_ci = [
+        (CI_FILE, reply("404 Not Found", "{}")),
+        (
+            r#"POST /statuses/abc {"description":"web:2","name":"regraft-versions","ref":"bump","state":"success"}"#,
+            ok(json!({})),
+        ),
+        (
+            "GET /repository/commits/abc/statuses?ref=bump&name=regraft-versions&per_page=50&page=1",
+            none(),
+        ),
+    ];
+    for calls in [
+        [&unused[..], &without_ci[..]].concat(),
+        [&unused[..], &[(CI_FILE, ok(json!({})))][..]].concat(),
+        vec![
+            (PUSHES, none()),
+            (REQUEST_PIPELINES, ok(json!([{"id": 1}]))),
+        ],
+        vec![(PUSHES, reply("403 Forbidden", "{}"))],
+    ] {
+        let mut script = vec![with_pipeline(&Value::Null)];
+        script.extend(calls);
+        script.push((NOTES, none()));
+        set(script, State::Success);
     }
 }
 
