@@ -93,6 +93,7 @@ impl Workloads {
         seen: &SeenWorkload<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
+        let trouble = trouble.filter(|trouble| !self.is_released_again(seen, trouble));
         let known = self.track(seen);
         known.well_since = if seen.is_healthy {
             known.well_since.or(Some(seen.now))
@@ -188,6 +189,16 @@ impl Workloads {
     /// The connection was lost, so containers may have started unseen.
     pub(crate) fn interrupt(&mut self) {
         self.known.clear();
+    }
+
+    /// Whether the inputs of a trouble have just come back to a workload that was healthy on others. If they fail again, that is a
+    /// new fault, however short the recovery was: it needs a page of its own.
+    fn is_released_again(&self, seen: &SeenWorkload<'_>, trouble: &Trouble) -> bool {
+        self.known.get(seen.key).is_some_and(|known| {
+            known.well_since.is_some()
+                && known.inputs != trouble.inputs
+                && seen.wanted.inputs == trouble.inputs
+        })
     }
 
     fn track(&mut self, seen: &SeenWorkload<'_>) -> &mut Tracked {

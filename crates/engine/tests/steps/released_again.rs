@@ -22,8 +22,12 @@ fn released_again_after(seconds: i64) -> Services {
 
 #[test]
 fn a_release_that_fails_again_pages_with_the_way_back_and_proves_the_first_revert_right() {
-    // The first revert takes 10 seconds to verify.
-    for (seconds, outcome) in [(40, OutcomeKind::Verified), (7, OutcomeKind::Vetoed)] {
+    // The first revert takes 10 seconds to verify, and `confirmFor` is 5 seconds.
+    for (seconds, outcome) in [
+        (40, OutcomeKind::Verified),
+        (7, OutcomeKind::Vetoed),
+        (1, OutcomeKind::Vetoed),
+    ] {
         let mut shop = released_again_after(seconds);
         shop.crash("web", "panic");
         shop.until(|world| !world.pages.is_empty());
