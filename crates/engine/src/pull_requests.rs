@@ -27,6 +27,8 @@ pub struct PullRequest {
     pub merge_refusal: Option<(Timestamp, String)>,
     /// Whether a new commit on the head of the tracked branch would end that refusal; since format 6.
     pub needs_rebuild: bool,
+    /// Whether required checks have held up regraft's merge; since format 6.
+    pub has_checks: bool,
 }
 
 /// The pull requests by the keys of their memos.

@@ -12,6 +12,8 @@ use crate::{Incident, Phase, Policy, Seconds, Step, Timestamp};
 /// How long a plan may take to get its lock and push its commit. A lock is free within seconds, and a remote that
 /// stays down for this long needs a person.
 pub const PUSH_DEADLINE: Seconds = Seconds(900);
+/// How long required checks may hold up an approved repair before regraft pages. A check that nothing reports never ends.
+pub const CHECKS_WAIT: Seconds = Seconds(600);
 /// An incident without a plan times out after this many times the policy's rollout wait.
 const OPEN_DEADLINE_FACTOR: u64 = 6;
 /// How long silences and storms can keep an incident from its deadline. People forget silences.

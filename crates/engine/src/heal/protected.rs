@@ -4,8 +4,9 @@
 //! permission. An approval that needs a person pages once. If the branch takes only pull requests that are up to date, the repair is
 //! planned again on the head. The approval is bound to the hash of the diff, so it lasts only if the diff stays the same.
 
+use super::page::MAX_IDLE;
 use super::{Step, waiting_step};
-use regraft_model::waiting::is_approval_blocked;
+use regraft_model::waiting::{CHECKS_WAIT, is_approval_blocked};
 use regraft_model::{Incident, Plan, Seconds, StepReason, Timestamp};
 use regraft_state::command::Transition;
 
@@ -24,6 +25,19 @@ impl Step<'_> {
             pull.needs_rebuild && !pull.is_closed && refused_in == Some(incident.phase_since)
         });
         is_behind && approved_at.is_some_and(|at| self.now < at.plus(REBUILDING))
+    }
+
+    /// Whether only required checks or a rebuild delay the approved proposal, so that a person could not help yet. The time counts
+    /// from the approval: a rebuild must not put the page off again.
+    pub(super) fn awaits_checks(&self, approved_at: Timestamp) -> bool {
+        let incident = self.incident;
+        let plan = incident.plan.as_ref();
+        let pull = plan.and_then(|plan| self.state.pull_requests.of(&plan.id));
+        let is_under_way =
+            incident.commit_to_merge().is_some() || self.now <= incident.phase_since.plus(MAX_IDLE);
+        pull.is_some_and(|pull| pull.has_checks || pull.needs_rebuild)
+            && is_under_way
+            && self.now <= approved_at.plus(CHECKS_WAIT)
     }
 
     /// Records who merges the proposal. `refusal` says why regraft cannot push it.

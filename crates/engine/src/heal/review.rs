@@ -117,7 +117,10 @@ pub(super) fn keep_approval(
 pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
     let (now, incident) = (step.now, step.incident);
     let approved_at = incident.approval.as_ref()?.at;
-    if !is_approval_pending(incident) || now <= approved_at.plus(MAX_IDLE) {
+    if !is_approval_pending(incident)
+        || now <= approved_at.plus(MAX_IDLE)
+        || step.awaits_checks(approved_at)
+    {
         return None;
     }
     if !is_approval_blocked(incident) {

@@ -59,6 +59,9 @@ pub struct Record {
     /// Whether a new commit on the head of the tracked branch would end that refusal; since format 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_rebuild: bool,
+    /// Whether required checks have held up regraft's merge; since format 6.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_checks: bool,
     /// Whether its incident has ended, and it says so.
     pub is_done: bool,
 }

@@ -84,3 +84,28 @@ fn a_proposal_that_the_git_host_can_merge_keeps_its_commit_and_its_checks() {
     assert_eq!(world.git.requests.len(), pushes);
     assert!(world.newest_incident().commit_to_merge().is_some());
 }
+
+#[test]
+fn required_checks_and_a_rebuild_page_only_ten_minutes_after_the_approval() {
+    let mut world = approved();
+    record(&mut world, &json!({"number": 7, "hasChecks": true}));
+    world.wait(100);
+    fall_behind(&mut world);
+    world.wait(100);
+    let incident = world.newest_incident();
+    assert!(!is_approval_blocked(&incident), "{:?}", incident.steps);
+    world.wait(410);
+    assert!(is_approval_blocked(&world.newest_incident()));
+}
+
+#[test]
+fn a_failed_check_pages_at_once() {
+    let mut world = approved();
+    let refusal = (world.newest_incident().phase_since, "a check has failed");
+    record(
+        &mut world,
+        &json!({"number": 7, "hasChecks": true, "mergeRefusal": refusal}),
+    );
+    world.wait(2);
+    assert!(is_approval_blocked(&world.newest_incident()));
+}

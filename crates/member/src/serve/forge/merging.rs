@@ -7,15 +7,14 @@ use super::link::{ForgeFailure, Link, Work};
 use crate::serve::state;
 use regraft_forge::Merge;
 use regraft_forge::proposal::Record;
-use regraft_model::{Incident, Plan, Revision, Seconds, Timestamp};
+use regraft_model::waiting::CHECKS_WAIT;
+use regraft_model::{Incident, Plan, Revision, Timestamp};
 use regraft_process::clock;
 use regraft_state::compat::Feature;
 use std::time::{Duration, Instant};
 
 /// Pause after a refused merge. A review or a check may still allow it.
 const REFUSED_PERIOD: Duration = Duration::from_secs(30);
-/// How long required checks may take before they count as a refusal. A check that nothing reports never ends.
-const CHECKS_WAIT: Seconds = Seconds(600);
 
 /// What a member remembers of its attempts to merge one proposal.
 #[derive(Default)]
@@ -59,10 +58,15 @@ impl Merging {
         self.covered.take_if(|(at, _)| *at != since);
         let commit = self.covered.as_ref().map_or(own, |(_, head)| head).clone();
         let mut base = Base::Unknown;
+        let replica = &link.member.replica;
+        let supports_rebuilds = replica.check_format(Feature::Rebuilds.since()).is_ok();
         let why = match merge(link, incident, record.number, commit).await? {
             Merge::Done => return Ok(Base::Moved),
             Merge::Checking => return Ok(base),
-            Merge::AwaitsChecks(_) if clock::now() < since.plus(CHECKS_WAIT) => return Ok(base),
+            Merge::AwaitsChecks(_) if clock::now() < since.plus(CHECKS_WAIT) => {
+                record.has_checks = supports_rebuilds;
+                return Ok(base);
+            }
             // A forge compares the branches some time after a push.
             Merge::Behind { tip } if tip == plan.parent && self.covered.is_none() => {
                 return Ok(base);
@@ -86,11 +90,9 @@ impl Merging {
             }
             Merge::AwaitsChecks(why) | Merge::Refused(why) => why,
         };
-        let replica = &link.member.replica;
         self.refused_at = Some(clock::instant());
         record.merge_refusal = Some((since, why));
-        record.needs_rebuild =
-            base == Base::Moved && replica.check_format(Feature::Rebuilds.since()).is_ok();
+        record.needs_rebuild = base == Base::Moved && supports_rebuilds;
         Ok(base)
     }
 }

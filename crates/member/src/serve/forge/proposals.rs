@@ -445,6 +445,7 @@ mod tests {
             is_closed: true,
             is_closed_by_bot: true,
             needs_rebuild: true,
+            has_checks: true,
             ..Record::default()
         };
         let read: PullRequest = serde_json::from_value(serde_json::json!(record)).unwrap();
@@ -458,6 +459,7 @@ mod tests {
                 is_closed: true,
                 is_closed_by_bot: true,
                 needs_rebuild: true,
+                has_checks: true,
             }
         );
     }
