@@ -57,7 +57,10 @@ impl SameFiles {
 }
 
 fn inputs_at(status: &TargetStatus, revision: &Revision) -> Option<TreeId> {
-    let earlier = status.earlier.values().map(|earlier| &earlier.verified);
+    let untried = status.untried.values();
+    let last_good = untried.filter_map(|untried| untried.last_good.as_ref());
+    let earlier = status.earlier.values().chain(last_good);
+    let earlier = earlier.map(|earlier| &earlier.verified);
     let changes = status.traffic.changes.iter();
     let replaced = changes.filter_map(|change| Some(&change.verification.as_ref()?.replaced));
     let current = status.verified.iter().chain(&status.applied);
@@ -70,6 +73,9 @@ fn inputs_at(status: &TargetStatus, revision: &Revision) -> Option<TreeId> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Timestamp;
+    use crate::finding::{AppliedInputs, EarlierInputs};
+    use crate::parked::Untried;
 
     /// `states` has a letter for the inputs of each commit, newest first. Returns the position of the match.
     fn position(states: &str, inputs: char, followed_by: Option<char>) -> Option<String> {
@@ -82,6 +88,33 @@ mod tests {
         let states =
             states.map(|(index, letter)| Ok::<_, ()>((Revision(index.to_string()), tree(letter))));
         files.find(states).unwrap().map(|revision| revision.0)
+    }
+
+    #[test]
+    fn the_last_revision_that_a_parked_workload_ran_has_known_files() {
+        let (revision, tree) = (Revision("ran".to_owned()), TreeId("a".to_owned()));
+        let last_good = EarlierInputs {
+            inputs: "old".to_owned(),
+            verified: AppliedInputs {
+                revision: revision.clone(),
+                tree: tree.clone(),
+                at: Timestamp(1),
+            },
+            until: Timestamp(2),
+        };
+        let untried = Untried {
+            inputs: "new".to_owned(),
+            revision: Revision("parked".to_owned()),
+            since: Timestamp(2),
+            parking: None,
+            has_run: false,
+            last_good: Some(last_good),
+        };
+        let status = TargetStatus {
+            untried: [("Deployment.apps shop/web".to_owned(), untried)].into(),
+            ..TargetStatus::default()
+        };
+        assert_eq!(SameFiles::of(&revision, [&status]).inputs, Some(tree));
     }
 
     #[test]
