@@ -3,6 +3,7 @@
 //! Guarantees: all of it follows from the last report, so another member can go on. Only an incident calls a release bad.
 
 use super::figures::figures;
+use super::untried::NewWork;
 use crate::metrics::workloads;
 use crate::{Feature, Rendered, Target, planted};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
@@ -86,13 +87,16 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
     if is_pending {
         measure(target, rendered, &mut release);
     }
-    let has_not_run = if target.state.supports(Feature::Sight) {
+    let work = if target.state.supports(Feature::Sight) {
         super::untried::follow_release(status, rendered, &mut release, may_have_changed)
+    } else if !release.changes.is_empty() && is_scaled_to_zero(rendered) {
+        NewWork::IsParked
     } else {
-        !release.changes.is_empty() && is_scaled_to_zero(rendered)
+        NewWork::HasRun
     };
-    if is_verified && !has_not_run && has_served(status, &release) {
-        let evidence = status.verified_by.filter(|_| !is_scaled_to_zero(rendered));
+    if is_verified && work != NewWork::IsParked && has_served(status, &release) {
+        let has_run = work == NewWork::HasRun && !is_scaled_to_zero(rendered);
+        let evidence = status.verified_by.filter(|_| has_run);
         (release.result, release.is_withdrawn) = (verdict(target, &release, evidence), false);
     }
     status.release = Some(release);

@@ -300,14 +300,23 @@ pub(super) fn is_overdue(
         })
 }
 
-/// Updates the untried versions of a release, and returns whether its verdict has to wait, because nothing new in it has run.
-/// `is_changed` says whether the release has changed a workload.
+/// Whether anything new in a release has run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NewWork {
+    HasRun,
+    /// Only CronJobs are left, and they run when they are due. No pipeline can wait a night or a month for that.
+    IsScheduled,
+    /// Nothing runs it until somebody starts a workload.
+    IsParked,
+}
+
+/// Updates the untried versions of a release. `is_changed` says whether the release has changed a workload.
 pub(super) fn follow_release(
     status: &TargetStatus,
     rendered: &Rendered,
     release: &mut Release,
     is_changed: impl Fn(&Release, &ObjectKey) -> bool,
-) -> bool {
+) -> NewWork {
     let is_verified = status.verified == status.applied;
     let carriers = Carriers::of(status, rendered);
     let mut versions = BTreeSet::from_iter(release.untried.drain(..));
@@ -326,6 +335,19 @@ pub(super) fn follow_release(
     let has_only_idle_changes = changed.iter().any(|idle| !idle.is_parked_by(release))
         && !carriers.running.iter().any(is_named);
 
+    let mut own = carriers.idle.iter().filter(|idle| {
+        carriers.running.is_empty()
+            || is_named(&idle.key)
+            || new.iter().any(|version| idle.versions.contains(*version))
+    });
+    let work = if !has_only_untried_versions && !has_only_idle_changes {
+        NewWork::HasRun
+    } else if own.all(|idle| idle.untried.parking == Some(Parking::NotRunYet)) {
+        NewWork::IsScheduled
+    } else {
+        NewWork::IsParked
+    };
+
     let matters = |idle: &&Idle<'_>| {
         !idle.versions.is_disjoint(&versions)
             || (has_only_idle_changes && is_named(&idle.key))
@@ -340,7 +362,7 @@ pub(super) fn follow_release(
     let parked = parked.take(MAX_PARKED).collect();
     release.parked = parked;
     release.untried = versions.into_iter().collect();
-    has_only_untried_versions || has_only_idle_changes
+    work
 }
 
 /// The workloads of a target, by whether their inputs have run. It is empty if all of them have.

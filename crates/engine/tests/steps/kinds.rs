@@ -7,6 +7,7 @@ use crate::world::objects::{foreign, running, with};
 use crate::world::{assert_contains, target};
 use regraft_engine::Moment;
 use regraft_model::apply::{ClusterEvent, KindVersion};
+use regraft_model::history::ReleaseVerdict;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::Metric;
 use regraft_model::{FailureClass, Health, Timestamp};
@@ -248,6 +249,19 @@ fn a_rare_job_is_verified_after_rollout_wait_and_still_reverted_if_its_first_run
 }
 
 #[test]
+fn the_release_of_a_rare_job_does_not_wait_for_its_schedule_but_its_version_does() {
+    let mut shop = changed_cron_job();
+    shop.wait(3600);
+    let release = shop.status().release.unwrap();
+    assert_eq!(release.result, ReleaseVerdict::TooLittleTraffic);
+    assert_eq!(release.untried.len(), 1);
+    assert_contains(&release.why_untried().unwrap(), "has had no successful run");
+    run(&mut shop, "report-2", ended("Complete"));
+    shop.wait(1);
+    assert!(shop.status().release.unwrap().untried.is_empty());
+}
+
+#[test]
 fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes_the_old_version() {
     let suspended =
         |version| cron_job(version).replace("  schedule:", "  suspend: true\n  schedule:");
@@ -263,7 +277,7 @@ fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes
     shop.wait(90);
     shop.advance(2 * 24 * 3_600_000);
     shop.wait(90);
-    assert!(is_verified(&shop) && !verdict(&shop).is_verified());
+    assert!(is_verified(&shop) && !shop.status().release.unwrap().untried.is_empty());
     run(&mut shop, "report-2", ended("Failed"));
     check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
 }
