@@ -2,7 +2,8 @@
 //!
 //! Expected flow: [`observe`] before the verification of a revision, [`settle`] after it, and [`follow_release`] for the verdict.
 //! Guarantees: a parked workload delays no verification. Its untried inputs count as changed, are never what a revert restores,
-//! and give their versions no verdict. All of it follows from the last report, so another member can go on.
+//! and give their versions no verdict. Only a CronJob that has never run goes back to its first verified inputs.
+//! All of it follows from the last report, so another member can go on.
 
 use super::health::is_service;
 use super::unsettled::well_since_with;
@@ -101,7 +102,16 @@ impl Trial<'_> {
                 until,
             })
         };
+        // A CronJob may get its next commit before its first run. If that one fails, the commit is still the one to take back.
+        let replaces_first_schedule = known.as_ref().is_some_and(|known| {
+            let good = known.last_good.as_ref();
+            known.inputs != inputs
+                && known.parking == Some(Parking::NotRunYet)
+                && good.is_none_or(|good| good.inputs.is_empty())
+                && status.verified_inputs.get(name) == Some(&known.inputs)
+        });
         let last_good = match known.as_ref().map(|known| &known.last_good) {
+            Some(_) if replaces_first_schedule => verified(self.applied.at),
             None if status.unsettled.unverified.contains(name) => None,
             None => verified(self.applied.at),
             // A new build of the verified revision may have given it other digests.

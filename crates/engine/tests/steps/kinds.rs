@@ -200,7 +200,8 @@ fn working_cron_job() -> Services {
 }
 
 fn changed_cron_job() -> Services {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
+    run(&mut shop, "report-1", ended("Complete"));
     shop.push(&[("web", cron_job(2))]);
     shop
 }
@@ -283,18 +284,16 @@ fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes
 }
 
 #[test]
-fn a_job_that_has_never_succeeded_has_no_version_to_go_back_to() {
+fn a_commit_that_breaks_a_job_before_its_first_run_is_reverted() {
     let mut shop = shop(cron_job(1));
     shop.push(&[("web", cron_job(2))]);
     run(&mut shop, "report-2", ended("Failed"));
-    shop.until(|world| !world.pages.is_empty());
-    assert_contains(&shop.pages[0].1, "was never verified");
-    assert!(shop.git.requests.is_empty());
+    check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
 }
 
 #[test]
 fn a_run_that_began_before_a_commit_does_not_speak_for_it() {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
     let began = shop.time();
     shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
@@ -326,7 +325,7 @@ fn a_job_that_fails_after_it_has_succeeded_with_a_commit_gets_a_proposal() {
 
 #[test]
 fn a_job_that_already_failed_pages_and_its_next_commit_is_not_reverted_unasked() {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
     run(&mut shop, "report-1", ended("Failed"));
     shop.until(|world| !world.pages.is_empty());
     shop.push(&[("web", cron_job(2))]);
@@ -347,11 +346,6 @@ fn without_the_right_to_watch_jobs_the_status_of_the_cron_job_shows_a_failed_run
         reason: "forbidden".to_owned(),
     })));
     let succeeded = shop.time();
-    shop.patch(
-        "report",
-        &json!({"status": {"lastSuccessfulTime": succeeded}}),
-    );
-    shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
     shop.wait(1);
     let status = json!({"lastSuccessfulTime": succeeded, "lastScheduleTime": shop.time()});
