@@ -117,10 +117,13 @@ impl<'a> MetricsScene<'a> {
             if let Some(series) = self.current_series(key) {
                 record.measured.insert(key.to_string(), series.load);
                 sees_any = true;
-            } else if let Some(&load) = record.measured.get(&key.to_string())
-                && !self.is_scaled_to_zero(key)
-            {
-                lost.push((key, load));
+            } else if let Some(load) = record.measured.get_mut(&key.to_string()) {
+                if self.is_scaled_to_zero(key) {
+                    // Its next pods may get no request, and so export no counter.
+                    *load = RequestLoad::Idle;
+                } else {
+                    lost.push((key, *load));
+                }
             }
         }
         let whole = |(loss, since): DatedLoss| loss.into_blind_spot(EvidenceSource::Metrics, since);

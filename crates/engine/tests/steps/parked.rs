@@ -26,7 +26,7 @@ fn is_verified(world: &World) -> bool {
 }
 
 /// The controller ends the pods of a Deployment that has no replicas.
-fn stop(shop: &mut Services, name: &str) {
+pub(crate) fn stop(shop: &mut Services, name: &str) {
     shop.change("Deployment", name, |live| {
         live["spec"]["replicas"] = json!(0);
         live["status"] = deployment_status(0, 0, "NewReplicaSetAvailable");

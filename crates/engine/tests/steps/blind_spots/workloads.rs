@@ -71,6 +71,20 @@ fn a_release_that_ends_the_series_of_a_service_waits_only_if_the_service_was_bus
 }
 
 #[test]
+fn a_service_that_comes_back_from_zero_replicas_without_requests_is_no_blind_spot() {
+    let mut world = Services::of(&[("web", server("web", 1, ""))]);
+    serve(&mut world, "web", Some(10.0), 5);
+    let stopped = server("web", 1, "").replace("replicas: 2", "replicas: 0");
+    world.push(&[("web", stopped)]);
+    crate::parked::stop(&mut world, "web");
+    serve(&mut world, "web", None, 10);
+    release(&mut world, "web");
+    serve(&mut world, "web", None, 15);
+    assert_eq!(blind_spots(&world, "web"), []);
+    assert_eq!(verdict(&world, "web"), TooLittleTraffic);
+}
+
+#[test]
 fn removing_the_metrics_from_the_cluster_retires_them() {
     const URL: &str = "http://prometheus.example.com";
     let plain = "metadata: {name: eu}\n";
