@@ -36,6 +36,8 @@ words! {
         Deployer => "deployer",
         /// The cluster's request metrics.
         Metrics => "metrics",
+        /// The synthetic checks of its workloads.
+        Checks => "checks",
     }
 }
 
@@ -115,7 +117,7 @@ impl EvidenceSource {
         match (self, &application.deployer) {
             (Self::Git, _) => application.repository.as_str(),
             (Self::Deployer, Some(deployer)) => deployer.cluster.as_str(),
-            (Self::Cluster | Self::Deployer | Self::Metrics, _) => cluster.as_str(),
+            (Self::Cluster | Self::Deployer | Self::Metrics | Self::Checks, _) => cluster.as_str(),
         }
     }
 
@@ -127,6 +129,7 @@ impl EvidenceSource {
             Self::Git => "its repository",
             Self::Deployer => "the status of its deployer",
             Self::Metrics => "its metrics",
+            Self::Checks => "its synthetic checks",
         }
     }
 
@@ -138,6 +141,7 @@ impl EvidenceSource {
             Self::Git => format!("the repository {place}"),
             Self::Deployer => format!("the status of Flux or Argo CD in {place}"),
             Self::Metrics => format!("the metrics of {place}"),
+            Self::Checks => format!("the synthetic checks of {place}"),
         }
     }
 }

@@ -156,6 +156,10 @@ impl LostSource<'_> {
             EvidenceSource::Deployer => {
                 format!("check that the controllers of Flux or Argo CD in {place} are running")
             }
+            EvidenceSource::Checks => {
+                "check the services themselves, then the prober, its DNS and the ingress controller"
+                    .to_owned()
+            }
             EvidenceSource::Metrics => {
                 "restore the metrics (see `regraft get services`)".to_owned()
             }

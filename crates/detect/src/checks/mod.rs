@@ -192,12 +192,26 @@ impl Checks {
         })
     }
 
-    /// A check of a workload that fails together with all other checks of its prober.
+    /// A check of a workload that fails together with all other checks of its prober, by the newest reading.
     #[must_use]
-    pub fn failing_with_prober(&self) -> Option<&Check> {
-        let mut all = self.tied.values().flatten();
-        all.find(|tied| tied.prober == Prober::Failing)
-            .map(|tied| &tied.check)
+    pub fn failing_with_prober(&self, workload: &str, patience: Seconds) -> Option<&Check> {
+        let failing = self.of(workload).filter(|(tied, track)| {
+            tied.prober == Prober::Failing && track.is_fresh(self.read_at, patience)
+        });
+        failing.map(|(tied, _)| &tied.check).min()
+    }
+
+    /// Whether a check that counts was running for a workload at the newest reading.
+    #[must_use]
+    pub fn cover(&self, workload: &str, patience: Seconds) -> bool {
+        self.of(workload)
+            .any(|(_, track)| track.is_established && track.is_fresh(self.read_at, patience))
+    }
+
+    /// When the newest reading arrived, with or without runs.
+    #[must_use]
+    pub fn read_at(&self) -> Option<Timestamp> {
+        Some(self.read_at).filter(|at| *at != Timestamp::default())
     }
 
     fn of(&self, workload: &str) -> impl Iterator<Item = (&Tied, &Track)> {

@@ -12,6 +12,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::history::Release;
 use regraft_model::impact::{Impact, ImpactKind, MOUNT_DELAY, ServiceStatus};
 use regraft_model::incident::OutcomeKind;
+use regraft_model::sight::EvidenceSource;
 use regraft_model::{Incident, ObjectKey, Timestamp};
 use regraft_remedy::Graph;
 use std::collections::BTreeSet;
@@ -97,7 +98,10 @@ pub(super) fn await_pass(
     } else {
         healthy_since
     };
+    let record = status.sight_record.as_ref();
+    let are_retired = record.is_some_and(|record| record.retired.contains(&EvidenceSource::Checks));
     target.state.supports(Feature::Checks)
+        && !are_retired
         && workloads(rendered).any(|key| {
             measured
                 .checks

@@ -247,7 +247,7 @@ impl Engine {
     }
 
     /// Queues the targets that have lost metrics, or have got them back.
-    fn enqueue_changed_sight(&mut self, now: Timestamp, cluster: &ClusterName) {
+    pub(super) fn enqueue_changed_sight(&mut self, now: Timestamp, cluster: &ClusterName) {
         let facts = self.facts(now);
         let changed = self
             .state

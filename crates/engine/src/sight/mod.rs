@@ -3,6 +3,7 @@
 //! ```text
 //! connection, watches ─┐
 //! remote, head ────────┼─ Loss ── outlasts its patience ─┐
+//! synthetic checks ────┤                                 │
 //! deployer's object ───┘                                 ├─> blind spots ─> status ─> `Sight` of every reader
 //! readings of metrics ── `metrics` ──────────────────────┘                     └────> `announce`, notifications
 //! ```
@@ -12,6 +13,7 @@
 //! Assumptions: the Git edge ends a fetch that hangs with an error.
 
 mod announce;
+mod checks;
 mod gap;
 mod metrics;
 
@@ -99,10 +101,11 @@ impl SourceTracker {
                 ),
                 (EvidenceSource::Git, git_loss(target, status)),
                 (EvidenceSource::Deployer, deployer),
+                (EvidenceSource::Checks, checks::loss(target, before)),
             ];
             for (source, loss) in losses {
                 // A retirement lasts until the source gives evidence again. Its next loss is a new one.
-                if loss.is_none() && status.is_seen() {
+                if loss.is_none() && status.is_seen() && !is_hidden(target, source, status) {
                     record.retired.retain(|retired| *retired != source);
                 }
                 if record.retired.contains(&source) {
@@ -136,7 +139,7 @@ impl SourceTracker {
         let index = self.waits.iter().position(|wait| wait.source == source);
         let wait = index.map(|index| self.waits.swap_remove(index));
         let Some(loss) = loss else {
-            return known.filter(|_| is_hidden(source, status)).cloned();
+            return known.filter(|_| is_hidden(target, source, status)).cloned();
         };
         let is_error = loss.patience == Seconds(0);
         match known {
@@ -164,7 +167,7 @@ impl SourceTracker {
     }
 }
 
-/// Whether the newest reading of metrics changes what a target has reported.
+/// Whether the newest reading of metrics or checks changes what a target has reported.
 pub(crate) fn has_news(target: Target<'_>) -> bool {
     let Some(reported) = target.reported() else {
         return false;
@@ -177,7 +180,11 @@ pub(crate) fn has_news(target: Target<'_>) -> bool {
     }
     let (known, mut record) = (reported.blind_spot(EvidenceSource::Metrics), before.clone());
     let spot = metrics::blind_spot(target, reported, known, &mut record);
-    spot.as_ref() != known || record != *before
+    let had_lost_checks = reported.blind_spot(EvidenceSource::Checks).is_some()
+        || before.retired.contains(&EvidenceSource::Checks);
+    spot.as_ref() != known
+        || record != *before
+        || checks::loss(target, reported).is_some() != had_lost_checks
 }
 
 /// A suspended target is a person's concern, and one that has left Git has no release to verify.
@@ -186,8 +193,12 @@ fn is_attended(target: Target<'_>, status: &TargetStatus) -> bool {
 }
 
 /// Whether the absence of a loss proves nothing, because regraft cannot look at the source.
-fn is_hidden(source: EvidenceSource, status: &TargetStatus) -> bool {
-    source == EvidenceSource::Deployer && !status.is_seen()
+fn is_hidden(target: Target<'_>, source: EvidenceSource, status: &TargetStatus) -> bool {
+    match source {
+        EvidenceSource::Deployer => !status.is_seen(),
+        EvidenceSource::Checks => checks::are_unread(target, status),
+        EvidenceSource::Cluster | EvidenceSource::Git | EvidenceSource::Metrics => false,
+    }
 }
 
 fn is_retired(target: Target<'_>, spot: &BlindSpot) -> bool {

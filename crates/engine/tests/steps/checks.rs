@@ -8,7 +8,9 @@ use regraft_engine::Event;
 use regraft_model::checks::{Check, CheckProgram, CheckRun, CheckRuns, CheckTarget};
 use regraft_model::config::MetricsSpec;
 use regraft_model::history::ReleaseVerdict;
+use regraft_model::sight::EvidenceSource;
 use regraft_model::{TargetKey, Timestamp};
+use regraft_state::command::Command;
 
 /// The service of a check, and whether the check passes.
 type Outcome = (&'static str, bool);
@@ -147,6 +149,37 @@ fn a_prober_whose_checks_all_fail_reverts_nothing_and_verifies_nothing() {
     assert_eq!(verdict(&shop, "flags"), ReleaseVerdict::Pending);
     probe(&mut shop, 3, by_image);
     assert_undisturbed(&shop);
+    assert_eq!(verdict(&shop, "flags"), ReleaseVerdict::TooLittleTraffic);
+}
+
+#[test]
+fn a_prober_whose_checks_all_fail_pages_once_until_it_is_retired() {
+    let mut shop = checked_shop();
+    let failing = |_: &Storefront| vec![("flags", false), ("redis", false)];
+    shop.commit("flags", manifest("flags", "2"));
+    probe(&mut shop, 12, failing);
+    let subjects = Vec::from_iter(shop.pages.iter().map(|(subject, _)| subject.as_str()));
+    assert_eq!(subjects, ["checks/eu"]);
+    assert_contains(&shop.pages[0].1, "all other checks of its prober");
+    shop.replicate(&Command::RetireSource {
+        source: EvidenceSource::Checks,
+        place: "eu".to_owned(),
+        application: None,
+        reason: String::new(),
+    });
+    probe(&mut shop, 10, failing);
+    assert!(shop.view().lost_sources().is_empty());
+    assert!(verdict(&shop, "flags").is_verified());
+}
+
+#[test]
+fn a_release_outlasts_checks_that_were_removed_but_not_checks_that_cannot_be_read() {
+    let mut shop = checked_shop();
+    shop.commit("flags", manifest("flags", "2"));
+    shop.pass(1200);
+    assert_eq!(verdict(&shop, "flags"), ReleaseVerdict::Pending);
+    assert_contains(&shop.pages[0].1, "cannot read the results of the synthetic");
+    probe(&mut shop, 2, |_| Vec::new());
     assert_eq!(verdict(&shop, "flags"), ReleaseVerdict::TooLittleTraffic);
 }
 

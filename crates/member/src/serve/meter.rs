@@ -452,14 +452,13 @@ impl Reader {
         let reading = self.checks.read(service, clock::now()).await;
         let reading = reading
             .map_err(|error| format!("cannot read the results of synthetic checks: {error}"))?;
-        if !reading.is_empty() {
-            let event = Event::Checked {
-                cluster: self.cluster.clone(),
-                spec: self.spec.clone(),
-                reading,
-            };
-            self.engine.tell(event).await;
-        }
+        // An empty reading tells checks that were removed from checks that cannot be read.
+        let event = Event::Checked {
+            cluster: self.cluster.clone(),
+            spec: self.spec.clone(),
+            reading,
+        };
+        self.engine.tell(event).await;
         Ok(())
     }
 
