@@ -130,12 +130,7 @@ pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
     }
     if !state.supports(Feature::Checks) {
         for route in &mut status.traffic.routes {
-            route.entrances = None;
-        }
-    }
-    if !state.supports(Feature::Users) {
-        for route in &mut status.traffic.routes {
-            (route.hosts, route.dropped_hosts, route.is_canary) = Default::default();
+            (route.entrances, route.is_canary) = (None, false);
         }
     }
     if !state.supports(Feature::Serving) {

@@ -220,22 +220,31 @@ pub struct Route {
     /// Its hosts and paths, at most [`Entrance::MAX`]; since format 6. None in a report of an older format.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entrances: Option<Vec<Entrance>>,
-    /// The hosts that it serves, with `*` for any; since format 6.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub hosts: BTreeSet<String>,
-    /// Those that it served before its recent changes, and no longer does; since format 6.
-    #[serde(rename = "droppedHosts", skip_serializing_if = "BTreeSet::is_empty")]
-    pub dropped_hosts: BTreeSet<String>,
     /// Whether it takes a share of the requests of another Ingress with the same host; since format 6.
     #[serde(rename = "isCanary", skip_serializing_if = "std::ops::Not::not")]
     pub is_canary: bool,
 }
 
 impl Route {
+    /// The hosts that it serves, each once for each of its entrances.
+    pub fn hosts(&self) -> impl Iterator<Item = &str> {
+        let entrances = self.entrances.iter().flatten();
+        let current = entrances.filter(|entrance| !entrance.is_dropped);
+        current.map(|entrance| entrance.host.as_str())
+    }
+
+    /// The hosts that it served before its recent changes, and no longer does.
+    pub fn dropped_hosts(&self) -> impl Iterator<Item = &str> {
+        let entrances = self.entrances.iter().flatten();
+        let dropped = entrances.filter(|entrance| entrance.is_dropped);
+        let hosts = dropped.map(|entrance| entrance.host.as_str());
+        hosts.filter(move |host| !self.serves(host))
+    }
+
     /// Whether it may serve a host.
     #[must_use]
     pub fn serves(&self, host: &str) -> bool {
-        self.hosts.iter().any(|own| match own.strip_prefix('*') {
+        self.hosts().any(|own| match own.strip_prefix('*') {
             Some(domain) => host.ends_with(domain),
             None => own == host,
         })
@@ -246,7 +255,7 @@ impl Route {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Entrance {
-    /// In lower case.
+    /// In lower case. It may begin with `*`, which alone stands for any host.
     pub host: String,
     /// A prefix has no slash at its end, so the one for all paths is empty.
     pub path: String,
@@ -255,11 +264,24 @@ pub struct Entrance {
     pub is_exact: bool,
     /// The Services behind it.
     pub services: BTreeSet<String>,
+    /// Whether a recent change of its route has removed it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_dropped: bool,
 }
 
 impl Entrance {
     /// Most entrances of one route: routes are replicated.
     pub const MAX: usize = 128;
+
+    /// A host whose paths regraft does not know. It takes the requests for none of them.
+    #[must_use]
+    pub fn of_host(host: &str) -> Self {
+        Self {
+            host: host.to_ascii_lowercase(),
+            is_exact: true,
+            ..Self::default()
+        }
+    }
 
     /// Whether it takes the requests for a path of its host.
     #[must_use]

@@ -1,6 +1,4 @@
-//! The hosts and paths at which an Ingress or an HTTPRoute takes plain requests.
-//!
-//! A rule without a host, or with a wildcard, is left out: it would claim addresses that somebody else serves.
+//! The hosts of a route, and the paths at which an Ingress or an HTTPRoute takes plain requests.
 
 use regraft_model::Object;
 use regraft_model::impact::Entrance;
@@ -11,60 +9,83 @@ use std::collections::BTreeSet;
 const PATTERN_CHARACTERS: [char; 8] = ['(', '[', '{', '*', '+', '?', '$', '\\'];
 /// A match with one of these fields takes only special requests.
 const CONDITIONS: [&str; 2] = ["headers", "queryParams"];
+/// Longest DNS name. It bounds paths too: routes are replicated.
+const MAX_NAME_BYTES: usize = 253;
 
 /// `services` gives the Services that a part of the route leads to.
 pub(crate) fn entrances(
     route: &Object,
     services: impl Fn(&Value) -> BTreeSet<String>,
 ) -> Vec<Entrance> {
+    let no_rule = [Value::Null];
+    let rules = match (route.list("/spec/rules"), route.list("/spec/routes")) {
+        ([], []) => &no_rule[..],
+        ([], rules) | (rules, _) => rules,
+    };
     let mut all = Vec::new();
-    for rule in route.list("/spec/rules") {
-        for path in items(&rule["http"]["paths"]) {
-            let is_exact = path["pathType"] == "Exact";
-            all.extend(entrance(
-                &rule["host"],
-                &path["path"],
-                is_exact,
-                services(path),
-            ));
-        }
-        if route.kind() != "HTTPRoute" {
-            continue;
-        }
-        // A rule without matches takes every path.
-        let every_path = [Value::Null];
-        let matches = match items(&rule["matches"]) {
-            [] => &every_path[..],
-            matches => matches,
-        };
-        for path in matches
-            .iter()
-            .filter(|one| is_plain(one))
-            .map(|one| &one["path"])
-        {
-            let is_exact = path["type"] == "Exact";
-            let hosts = route.list("/spec/hostnames").iter();
-            all.extend(
-                hosts.filter_map(|host| entrance(host, &path["value"], is_exact, services(rule))),
-            );
-        }
-        if all.len() >= Entrance::MAX {
-            break;
+    for rule in rules.iter().take(Entrance::MAX) {
+        let paths = paths(route, rule, &services);
+        for host in hosts(route, rule) {
+            for path in &paths {
+                let entrance = Entrance {
+                    host: host.to_ascii_lowercase(),
+                    ..path.clone()
+                };
+                if all.len() == Entrance::MAX {
+                    return all;
+                }
+                if !all.contains(&entrance) {
+                    all.push(entrance);
+                }
+            }
         }
     }
-    all.truncate(Entrance::MAX);
     all
 }
 
-fn entrance(
-    host: &Value,
-    path: &Value,
-    is_exact: bool,
-    services: BTreeSet<String>,
-) -> Option<Entrance> {
-    let host = host
-        .as_str()
-        .filter(|host| !host.is_empty() && !host.starts_with('*'))?;
+/// The hosts of a rule. One without a host takes any.
+fn hosts<'a>(route: &'a Object, rule: &'a Value) -> Vec<&'a str> {
+    let of_traefik = rule["match"].as_str().unwrap_or_default().split("Host(`");
+    let of_traefik = of_traefik.skip(1).filter_map(|rest| rest.split('`').next());
+    let fields = [&rule["host"], &route.0["spec"]["virtualhost"]["fqdn"]];
+    let listed = route.list("/spec/hostnames").iter().chain(fields);
+    let all = listed.filter_map(Value::as_str).chain(of_traefik);
+    let valid = all.filter(|host| (1..=MAX_NAME_BYTES).contains(&host.len()));
+    let mut hosts = Vec::from_iter(valid.take(Entrance::MAX));
+    if hosts.is_empty() {
+        hosts.push("*");
+    }
+    hosts
+}
+
+/// The entrances of a rule, without their host. There is at least one.
+fn paths(
+    route: &Object,
+    rule: &Value,
+    services: &impl Fn(&Value) -> BTreeSet<String>,
+) -> Vec<Entrance> {
+    let of_ingress = items(&rule["http"]["paths"]).iter();
+    let of_ingress = of_ingress
+        .filter_map(|path| entrance(&path["path"], path["pathType"] == "Exact", services(path)));
+    // A rule without matches takes every path.
+    let every_path = [Value::Null];
+    let matches = match items(&rule["matches"]) {
+        [] => &every_path[..],
+        matches => matches,
+    };
+    let of_gateway = matches
+        .iter()
+        .filter(|one| route.kind() == "HTTPRoute" && is_plain(one))
+        .map(|one| &one["path"])
+        .filter_map(|path| entrance(&path["value"], path["type"] == "Exact", services(rule)));
+    let mut all = Vec::from_iter(of_ingress.chain(of_gateway).take(Entrance::MAX));
+    if all.is_empty() {
+        all.push(Entrance::of_host(""));
+    }
+    all
+}
+
+fn entrance(path: &Value, is_exact: bool, services: BTreeSet<String>) -> Option<Entrance> {
     let path = path.as_str().unwrap_or("/");
     let path = match path.split_once(PATTERN_CHARACTERS) {
         _ if is_exact => path,
@@ -72,11 +93,11 @@ fn entrance(
         Some((start, _)) => start.trim_end_matches(['.', '/']),
         None => path.trim_end_matches('/'),
     };
-    Some(Entrance {
-        host: host.to_ascii_lowercase(),
+    (path.len() <= MAX_NAME_BYTES).then(|| Entrance {
         path: path.to_owned(),
         is_exact,
         services,
+        ..Entrance::default()
     })
 }
 
@@ -104,7 +125,12 @@ mod tests {
             json!({"kind": kind, "metadata": metadata, "spec": spec}),
         ));
         let entrances = route.entrances.unwrap().into_iter();
-        let described = entrances.map(|entrance| {
+        // No check has a wildcard as its host, or an empty path.
+        let named = entrances.filter(|entrance| {
+            let has_path = !entrance.is_exact || !entrance.path.is_empty();
+            has_path && !entrance.host.starts_with('*')
+        });
+        let described = named.map(|entrance| {
             let below = if entrance.is_exact { "" } else { "/…" };
             let services = Vec::from_iter(entrance.services).join(" ");
             format!("{}{}{below} {services}", entrance.host, entrance.path)

@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 
 /// Most rules of one route, and most Services of one rule: routes are replicated.
 const MAX_EACH: usize = 32;
-/// Longest DNS name.
-const MAX_HOST_BYTES: usize = 253;
 
 /// The place of a [route](regraft_model::ObjectKey::is_route) in the service graph.
 #[must_use]
@@ -78,35 +76,8 @@ pub fn route_of(object: &Object) -> Route {
             .take(MAX_EACH)
             .collect(),
         entrances: Some(entrances(object, services)),
-        hosts: hosts(object),
-        dropped_hosts: BTreeSet::new(),
         is_canary: object.annotation("nginx.ingress.kubernetes.io/canary") == Some("true"),
     }
-}
-
-/// The hosts of a route. A rule without one takes any.
-fn hosts(object: &Object) -> BTreeSet<String> {
-    const ANY: &str = "*";
-    let of_ingress = object
-        .list("/spec/rules")
-        .iter()
-        .filter(|_| object.kind() == "Ingress")
-        .map(|rule| rule["host"].as_str().unwrap_or(ANY));
-    let matches = object.list("/spec/routes").iter();
-    let of_traefik = matches
-        .filter_map(|rule| rule["match"].as_str())
-        .flat_map(|text| text.split("Host(`").skip(1))
-        .filter_map(|rest| rest.split('`').next());
-    let listed = below(&object.0["spec"], &["hostnames", "fqdn"]);
-    let all = of_ingress
-        .chain(of_traefik)
-        .chain(listed.into_iter().filter_map(Value::as_str))
-        .filter(|host| host.len() <= MAX_HOST_BYTES);
-    let mut hosts = BTreeSet::from_iter(all.take(MAX_EACH).map(str::to_owned));
-    if hosts.is_empty() {
-        hosts.insert(ANY.to_owned());
-    }
-    hosts
 }
 
 /// The values of these fields at any depth; of a list, its items.
@@ -151,7 +122,7 @@ mod tests {
             ),
         ] {
             let route = route_of(&Object(json!({"kind": kind, "spec": spec})));
-            assert_eq!(Vec::from_iter(route.hosts), [expected], "{spec}");
+            assert_eq!(Vec::from_iter(route.hosts()), [expected], "{spec}");
         }
     }
 

@@ -76,7 +76,7 @@ pub enum Feature {
     Rewrites,
     /// Failing synthetic checks are an impact, and routes list their hosts and paths.
     Checks,
-    /// Statuses say which services are idle, and which hosts a route serves.
+    /// Statuses say which services are idle.
     Users,
 }
 

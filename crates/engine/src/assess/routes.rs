@@ -7,9 +7,6 @@ use regraft_model::impact::{Entrance, Route, Traffic};
 use regraft_render::route_of;
 use std::collections::BTreeSet;
 
-/// Most hosts that a route remembers having served: routes are replicated, and one such host is evidence enough.
-const MAX_DROPPED_HOSTS: usize = 8;
-
 /// A changed route keeps what it led to before: the change may be what turned it away.
 pub(super) fn routes(
     target: Target<'_>,
@@ -61,7 +58,12 @@ pub(super) fn has_canary<'a>(
     });
     own.any(|route| {
         let mut others = routes.iter();
-        others.any(|other| other.is_canary && !other.hosts.is_disjoint(&route.hosts))
+        others.any(|other| {
+            other.is_canary
+                && other
+                    .hosts()
+                    .any(|host| route.hosts().any(|own| own == host))
+        })
     })
 }
 
@@ -81,13 +83,15 @@ pub(super) fn with_earlier<'a>(
         new.uses.extend(old.uses.iter().cloned());
         let entrances = new.entrances.get_or_insert_default();
         for entrance in old.entrances.iter().flatten() {
-            if entrances.len() < Entrance::MAX && !entrances.contains(entrance) {
-                entrances.push(entrance.clone());
+            let [current, dropped] = [false, true].map(|is_dropped| Entrance {
+                is_dropped,
+                ..entrance.clone()
+            });
+            let is_listed = entrances.contains(&current) || entrances.contains(&dropped);
+            if entrances.len() < Entrance::MAX && !is_listed {
+                entrances.push(dropped);
             }
         }
-        let earlier = old.hosts.iter().chain(&old.dropped_hosts);
-        let dropped = earlier.filter(|host| !new.serves(host));
-        new.dropped_hosts = dropped.take(MAX_DROPPED_HOSTS).cloned().collect();
         for (rule, services) in &old.backends {
             let now = new
                 .backends
@@ -134,7 +138,7 @@ mod tests {
     #[test]
     fn a_changed_route_remembers_a_host_until_it_serves_it_again() {
         let route = |host: &str| Route {
-            hosts: [host.to_owned()].into(),
+            entrances: Some(vec![Entrance::of_host(host)]),
             ..Route::default()
         };
         let mut routes = vec![route("shop.test")];
@@ -144,7 +148,7 @@ mod tests {
             ("*.test", &[][..]),
         ] {
             routes = with_earlier(vec![route(host)], routes.iter());
-            assert_eq!(Vec::from_iter(routes[0].dropped_hosts.clone()), dropped);
+            assert_eq!(Vec::from_iter(routes[0].dropped_hosts()), dropped);
         }
     }
 }

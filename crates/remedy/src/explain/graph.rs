@@ -289,7 +289,7 @@ impl<'a> Graph<'a> {
                 .flat_map(|status| &status.traffic.routes)
         };
         let route = routes().find(|route| route.object == *object)?;
-        let mut dropped = route.dropped_hosts.iter().map(String::as_str);
+        let mut dropped = route.dropped_hosts();
         dropped.find(|host| !routes().any(|other| other.serves(host)))
     }
 

@@ -1,7 +1,7 @@
 //! Impacts whose onset counts have dated to ten seconds.
 
 use super::*;
-use regraft_model::impact::{InEffect, Route};
+use regraft_model::impact::{Entrance, InEffect, Route};
 
 fn at(after_onset_s: i64) -> Timestamp {
     Timestamp(ONSET.0 + 1000 * after_onset_s)
@@ -379,13 +379,18 @@ fn silence_after_a_changed_host_is_pushed_back_unless_another_route_serves_that_
         let changed = Route {
             object: ingress.clone(),
             backends: [("rule".to_owned(), ["shop/web".to_owned()].into())].into(),
-            hosts: ["sohp.test".to_owned()].into(),
-            dropped_hosts: ["shop.test".to_owned()].into(),
+            entrances: Some(vec![
+                Entrance::of_host("sohp.test"),
+                Entrance {
+                    is_dropped: true,
+                    ..Entrance::of_host("shop.test")
+                },
+            ]),
             ..Route::default()
         };
         let other = Route {
             object: key("networking.k8s.io", "Ingress", "blog"),
-            hosts: [other_host.to_owned()].into(),
+            entrances: Some(vec![Entrance::of_host(other_host)]),
             ..Route::default()
         };
         fleet.status("eu", "routes").traffic.routes = vec![changed, other];
