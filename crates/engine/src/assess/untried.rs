@@ -2,7 +2,8 @@
 //!
 //! Expected flow: [`observe`] before the verification of a revision, [`settle`] after it, and [`follow_release`] for the verdict.
 //! Guarantees: a parked workload delays no verification. Its untried inputs count as changed, are never what a revert restores,
-//! and give their versions no verdict. All of it follows from the last report, so another member can go on.
+//! and give their versions no verdict. Only a CronJob that has never run goes back to its first verified inputs.
+//! All of it follows from the last report, so another member can go on.
 
 use super::health::is_service;
 use super::unsettled::well_since_with;
@@ -101,7 +102,16 @@ impl Trial<'_> {
                 until,
             })
         };
+        // A CronJob may get its next commit before its first run. If that one fails, the commit is still the one to take back.
+        let replaces_first_schedule = known.as_ref().is_some_and(|known| {
+            let good = known.last_good.as_ref();
+            known.inputs != inputs
+                && known.parking == Some(Parking::NotRunYet)
+                && good.is_none_or(|good| good.inputs.is_empty())
+                && status.verified_inputs.get(name) == Some(&known.inputs)
+        });
         let last_good = match known.as_ref().map(|known| &known.last_good) {
+            Some(_) if replaces_first_schedule => verified(self.applied.at),
             None if status.unsettled.unverified.contains(name) => None,
             None => verified(self.applied.at),
             // A new build of the verified revision may have given it other digests.
@@ -300,14 +310,23 @@ pub(super) fn is_overdue(
         })
 }
 
-/// Updates the untried versions of a release, and returns whether its verdict has to wait, because nothing new in it has run.
-/// `is_changed` says whether the release has changed a workload.
+/// Whether anything new in a release has run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NewWork {
+    HasRun,
+    /// Only CronJobs are left, and they run when they are due. No pipeline can wait a night or a month for that.
+    IsScheduled,
+    /// Nothing runs it until somebody starts a workload.
+    IsParked,
+}
+
+/// Updates the untried versions of a release. `is_changed` says whether the release has changed a workload.
 pub(super) fn follow_release(
     status: &TargetStatus,
     rendered: &Rendered,
     release: &mut Release,
     is_changed: impl Fn(&Release, &ObjectKey) -> bool,
-) -> bool {
+) -> NewWork {
     let is_verified = status.verified == status.applied;
     let carriers = Carriers::of(status, rendered);
     let mut versions = BTreeSet::from_iter(release.untried.drain(..));
@@ -326,6 +345,19 @@ pub(super) fn follow_release(
     let has_only_idle_changes = changed.iter().any(|idle| !idle.is_parked_by(release))
         && !carriers.running.iter().any(is_named);
 
+    let mut own = carriers.idle.iter().filter(|idle| {
+        carriers.running.is_empty()
+            || is_named(&idle.key)
+            || new.iter().any(|version| idle.versions.contains(*version))
+    });
+    let work = if !has_only_untried_versions && !has_only_idle_changes {
+        NewWork::HasRun
+    } else if own.all(|idle| idle.untried.parking == Some(Parking::NotRunYet)) {
+        NewWork::IsScheduled
+    } else {
+        NewWork::IsParked
+    };
+
     let matters = |idle: &&Idle<'_>| {
         !idle.versions.is_disjoint(&versions)
             || (has_only_idle_changes && is_named(&idle.key))
@@ -340,7 +372,7 @@ pub(super) fn follow_release(
     let parked = parked.take(MAX_PARKED).collect();
     release.parked = parked;
     release.untried = versions.into_iter().collect();
-    has_only_untried_versions || has_only_idle_changes
+    work
 }
 
 /// The workloads of a target, by whether their inputs have run. It is empty if all of them have.

@@ -7,6 +7,7 @@ use crate::world::objects::{foreign, running, with};
 use crate::world::{assert_contains, target};
 use regraft_engine::Moment;
 use regraft_model::apply::{ClusterEvent, KindVersion};
+use regraft_model::history::ReleaseVerdict;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::Metric;
 use regraft_model::{FailureClass, Health, Timestamp};
@@ -199,7 +200,8 @@ fn working_cron_job() -> Services {
 }
 
 fn changed_cron_job() -> Services {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
+    run(&mut shop, "report-1", ended("Complete"));
     shop.push(&[("web", cron_job(2))]);
     shop
 }
@@ -248,6 +250,19 @@ fn a_rare_job_is_verified_after_rollout_wait_and_still_reverted_if_its_first_run
 }
 
 #[test]
+fn the_release_of_a_rare_job_does_not_wait_for_its_schedule_but_its_version_does() {
+    let mut shop = changed_cron_job();
+    shop.wait(3600);
+    let release = shop.status().release.unwrap();
+    assert_eq!(release.result, ReleaseVerdict::TooLittleTraffic);
+    assert_eq!(release.untried.len(), 1);
+    assert_contains(&release.why_untried().unwrap(), "has had no successful run");
+    run(&mut shop, "report-2", ended("Complete"));
+    shop.wait(1);
+    assert!(shop.status().release.unwrap().untried.is_empty());
+}
+
+#[test]
 fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes_the_old_version() {
     let suspended =
         |version| cron_job(version).replace("  schedule:", "  suspend: true\n  schedule:");
@@ -263,24 +278,22 @@ fn the_first_run_of_a_suspended_job_is_blamed_after_a_day_and_the_revert_resumes
     shop.wait(90);
     shop.advance(2 * 24 * 3_600_000);
     shop.wait(90);
-    assert!(is_verified(&shop) && !verdict(&shop).is_verified());
+    assert!(is_verified(&shop) && !shop.status().release.unwrap().untried.is_empty());
     run(&mut shop, "report-2", ended("Failed"));
     check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
 }
 
 #[test]
-fn a_job_that_has_never_succeeded_has_no_version_to_go_back_to() {
+fn a_commit_that_breaks_a_job_before_its_first_run_is_reverted() {
     let mut shop = shop(cron_job(1));
     shop.push(&[("web", cron_job(2))]);
     run(&mut shop, "report-2", ended("Failed"));
-    shop.until(|world| !world.pages.is_empty());
-    assert_contains(&shop.pages[0].1, "was never verified");
-    assert!(shop.git.requests.is_empty());
+    check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
 }
 
 #[test]
 fn a_run_that_began_before_a_commit_does_not_speak_for_it() {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
     let began = shop.time();
     shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
@@ -312,7 +325,7 @@ fn a_job_that_fails_after_it_has_succeeded_with_a_commit_gets_a_proposal() {
 
 #[test]
 fn a_job_that_already_failed_pages_and_its_next_commit_is_not_reverted_unasked() {
-    let mut shop = working_cron_job();
+    let mut shop = shop(cron_job(1));
     run(&mut shop, "report-1", ended("Failed"));
     shop.until(|world| !world.pages.is_empty());
     shop.push(&[("web", cron_job(2))]);
@@ -333,11 +346,6 @@ fn without_the_right_to_watch_jobs_the_status_of_the_cron_job_shows_a_failed_run
         reason: "forbidden".to_owned(),
     })));
     let succeeded = shop.time();
-    shop.patch(
-        "report",
-        &json!({"status": {"lastSuccessfulTime": succeeded}}),
-    );
-    shop.wait(1);
     shop.push(&[("web", cron_job(2))]);
     shop.wait(1);
     let status = json!({"lastSuccessfulTime": succeeded, "lastScheduleTime": shop.time()});
