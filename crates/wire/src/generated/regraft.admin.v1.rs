@@ -317,7 +317,7 @@ pub struct RetireSourceRequest {
     /// The only application that loses the source; empty for all.
     #[prost(string, tag = "1")]
     pub application: ::prost::alloc::string::String,
-    /// `metrics`, `git`, `cluster` or `deployer`.
+    /// `metrics`, `checks`, `git`, `cluster` or `deployer`.
     #[prost(string, tag = "2")]
     pub source: ::prost::alloc::string::String,
     /// Its cluster, or for `git` its repository.
