@@ -97,7 +97,7 @@ pub(super) struct Member {
     pub(super) id: Spanned<u64>,
     /// A display name. Default: `member-ID`. Example: `regraft-1`.
     pub(super) name: Option<String>,
-    /// After the loss of its disk, the member [comes back by itself](../run/operations.md#members-that-rejoin) under a new id;
+    /// After the loss of its disk, the member [comes back by itself](../run/replace-a-member.md#members-that-rejoin) under a new id;
     /// set it on all members. Example: `true`.
     #[serde(default)]
     pub(super) rejoin: bool,
@@ -125,7 +125,7 @@ pub(super) struct Listen {
     /// The path of a Unix socket in addition to `admin`. On it, the user that runs the member has the admin role.
     /// Example: `/run/regraft/admin.sock`.
     pub(super) socket: Option<Spanned<String>>,
-    /// Where [agents](../run/operations.md#agents) dial in. Example: `0.0.0.0:7601`.
+    /// Where [agents](../run/agents.md) dial in. Example: `0.0.0.0:7601`.
     pub(super) agents: Option<Spanned<String>>,
 }
 
@@ -206,7 +206,7 @@ pub(super) struct Repository {
     pub(super) forge: Option<super::forge::Written>,
 }
 
-/// regraft applies the branch's latest commit only if one of these keys [signed it](../run/security.md#verify-commits).
+/// regraft applies the branch's latest commit only if one of these keys [signed it](../run/signed-commits.md#verify-commits).
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Verify {
@@ -224,7 +224,7 @@ pub(super) fn present<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(
     T::deserialize(from).map(Some)
 }
 
-/// regraft [signs its commits](../run/security.md#sign-repairs) with this key.
+/// regraft [signs its commits](../run/signed-commits.md#sign-repairs) with this key.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Sign {
@@ -236,7 +236,7 @@ pub(super) struct Sign {
     pub(super) passphrase_env: Option<Spanned<String>>,
 }
 
-/// The secret of the Git host's [webhook](../run/security.md#webhooks). It needs `listen.webhook`.
+/// The secret of the Git host's [webhook](../run/webhooks.md). It needs `listen.webhook`.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Webhook {
@@ -271,7 +271,7 @@ pub(super) struct Source {
     /// to URLs that are `listed` under `sources`. Default: `any`. Example: `listed`.
     #[serde(default)]
     pub(super) redirects: Redirects,
-    /// One of these keys must have [signed](../run/security.md#verify-sources) a pinned commit or its tag.
+    /// One of these keys must have [signed](../run/signed-commits.md#verify-sources) a pinned commit or its tag.
     /// Example: `{keyFiles: [vendor.asc]}`.
     #[serde(default, deserialize_with = "present")]
     #[schemars(with = "Verify")]

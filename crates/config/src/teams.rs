@@ -13,7 +13,7 @@ const MAX_TEAMS: usize = 1000;
 /// How the audit begins the name of a person: by certificate, by dashboard token, by OIDC.
 const USER_PREFIXES: [&str; 3] = ["user/", "token/", "oidc/"];
 
-/// Users with [a role in a part of the fleet](../run/security.md#teams). The role applies where `applications`, `namespaces` and
+/// Users with [a role in a part of the fleet](../run/teams.md). The role applies where `applications`, `namespaces` and
 /// `clusters` all match. A name may end in `*`. A list without entries matches nothing.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

@@ -59,7 +59,7 @@ maps! {
             "[{workload: web, timezone: Europe/Berlin, start: 0 8 * * 1-5, end: 0 18 * * 1-5, desiredReplicas: 10}]";
         /// Whether regraft reports or takes over fields that another field manager owns when it first applies an object.
         conflicts: OneOf<Conflicts> = "Refuse", "Force";
-        /// The [service account](../run/security.md#limit-an-application) that regraft impersonates for every write, dry run and
+        /// The [service account](../run/limit-an-application.md) that regraft impersonates for every write, dry run and
         /// deletion. For an account outside `namespace`, write `NAMESPACE/NAME`.
         serviceAccountName: String = "null", "deployer";
         /// The kinds that the application may deploy; regraft refuses all others. A custom kind needs its group. Without entries,
