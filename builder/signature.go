@@ -45,7 +45,7 @@ type trustedKeys struct {
 
 // serveSignature gives up its rights before it reads anything: whoever can push chooses the bytes of a signature.
 func serveSignature(in io.Reader, out io.Writer) error {
-	if _, err := confine(); err != nil {
+	if _, err := confine(allowedMemory()); err != nil {
 		return err
 	}
 	var asked signatureRequest

@@ -735,6 +735,7 @@ export interface ContainerDocument {
   isInit: boolean;
   isReady: boolean;
   name: string;
+  notStarted?: string | null;
   restarts: number;
 }
 export interface Deployment {
