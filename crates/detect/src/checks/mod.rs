@@ -283,10 +283,13 @@ fn judge_prober(known: &Known<'_>, witnesses: &[&Known<'_>]) -> Option<Prober> {
         if has_passed_meanwhile && failures.until <= vouches_until {
             return Some(Prober::Trusted);
         }
-        if other.track.failures.is_none() {
-            verdict = Some(Prober::Unproven);
-        } else if failures.since <= vouches_until {
-            verdict = verdict.or(Some(Prober::Failing));
+        match other.track.failures {
+            None => verdict = Some(Prober::Unproven),
+            // A sick prober may miss runs before it fails them, so the first failures are compared, not the last passes.
+            Some(theirs) if failures.since <= theirs.since.plus(other.track.period) => {
+                verdict = verdict.or(Some(Prober::Failing));
+            }
+            Some(_) => {}
         }
     }
     verdict
