@@ -109,26 +109,26 @@ fn measure_with_late_rate(shop: &mut Shop, minutes: std::ops::Range<i64>) {
         all.extend((minute >= 2).then(|| series(Metric::Requests, 40.0 + wobble)));
         shop.measure(Moment::Now, Ok(all));
     }
-    shop.wait(20);
 }
 
 #[test]
 fn a_metric_that_starts_late_is_shared_and_adopted_as_soon_as_it_has_enough_samples() {
     let mut staging = new();
-    measure_with_late_rate(&mut staging, 0..203);
+    measure_with_late_rate(&mut staging, 0..210);
     let shared = told(&staging).pop().unwrap();
     assert!(shared.entries.contains_key("requests"), "{shared:?}");
 
     let mut production = new();
     tell(&mut production, &in_us(), shared);
-    measure_with_late_rate(&mut production, 0..23);
-    let services = production.services(&target()).unwrap();
-    let metrics = &services[0].reading.as_ref().unwrap().metrics;
-    assert_eq!(metrics.len(), 2);
-    assert!(
-        metrics.iter().all(|(.., band)| band.is_some()),
-        "{metrics:?}"
-    );
+    let mut bands = Vec::new();
+    for minute in 0..40 {
+        measure_with_late_rate(&mut production, minute..minute + 1);
+        let services = production.services(&target()).unwrap();
+        let metrics = services[0].reading.iter().flat_map(|it| &it.metrics);
+        bands.push(metrics.filter(|(.., band)| band.is_some()).count());
+    }
+    let minutes_with_one = bands.iter().filter(|count| **count == 1).count();
+    assert!(minutes_with_one <= 2 && bands.ends_with(&[2]), "{bands:?}");
 }
 
 #[test]
