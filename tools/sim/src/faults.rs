@@ -340,6 +340,7 @@ impl World {
             }
             Fault::ClusterDown { cluster, for_ms } => {
                 self.clusters[cluster].up = false;
+                self.checks.down_since.entry(cluster).or_insert(self.now);
                 self.doubt_links(cluster);
                 self.after(for_ms, Occurrence::End(Fault::ClusterUp { cluster }));
             }
@@ -394,6 +395,7 @@ impl World {
                 }
             }
             Fault::ClusterUp { cluster } => {
+                self.checks.down_since.remove(&cluster);
                 if !std::mem::replace(&mut self.clusters[cluster].up, true) {
                     self.note(format!("{} is back", self.clusters[cluster].name));
                     self.wake_controllers(cluster, self.now + 50);

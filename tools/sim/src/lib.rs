@@ -23,6 +23,7 @@ mod content;
 mod defaults;
 mod faults;
 pub mod fleet;
+mod flux;
 mod git;
 mod kube;
 mod link;
@@ -82,7 +83,7 @@ pub enum Troubles {
     Defaults,
     /// None. Instead, five teams release bad images within ten minutes, with the default Policy and one of three clusters down.
     Rush,
-    /// None. Instead, one member cannot do what its peers can while a bad release comes, with the default Policy.
+    /// None. Instead, a member is sick, or a source of evidence breaks, around the time of a release, with the default Policy.
     Sick,
 }
 

@@ -1,5 +1,6 @@
 //! A member's connection to a cluster: what is told, in which order, and when it breaks.
 
+use crate::flux;
 use crate::kube::{Change, Cluster};
 use crate::sight::Sight;
 use crate::world::{Occurrence, World};
@@ -236,6 +237,10 @@ impl World {
         let new: Vec<_> = wanted.difference(&link.listed).cloned().collect();
         link.listed.extend(new.iter().cloned());
         for kind in new {
+            if self.flux.is_some() && kind == KindVersion::deployers() {
+                self.list_flux(member);
+                continue;
+            }
             if !Cluster::serves(&kind) {
                 let absent = ClusterEvent::NoSuchKind {
                     kind,
@@ -409,5 +414,7 @@ impl World {
 }
 
 fn is_told(object: &Object, kind: &KindVersion) -> bool {
-    kind.is_always_watched() || object.label(APPLICATION_LABEL).is_some()
+    kind.is_always_watched()
+        || object.label(APPLICATION_LABEL).is_some()
+        || object.label(flux::NAME_LABEL).is_some()
 }

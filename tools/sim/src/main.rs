@@ -16,7 +16,7 @@ const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles
                      --teams      only worlds in which several teams release bad images at the same time\n  \
                      --defaults   only worlds with the default Policy: clusters stay away, reverts are late or do harm\n  \
                      --rush       only worlds with the default Policy, five bad releases, and one of three clusters down\n  \
-                     --sick       only worlds with the default Policy, a bad release, and one member that cannot do what its peers can\n  \
+                     --sick       only worlds with the default Policy, a release, and a sick member or a source that fails, is empty, stale or slow\n  \
                      --steps N    cut each run short after N occurrences\n  \
                      --threads N  threads (default: the machine's)\n  \
                      --trace      print the whole trace of a single seed\n  \
@@ -117,6 +117,13 @@ fn simulate(arguments: &Arguments) -> ExitCode {
             let message: String = violation.message.chars().take(200).collect();
             println!("seed {:>6}  {name:<8}  {message}", outcome.seed);
         }
+    }
+    if !summary.tally.outages.is_empty() {
+        let cases = summary.tally.outages.iter();
+        let counts: Vec<_> = cases
+            .map(|(case, seeds)| format!("{case} {seeds}"))
+            .collect();
+        println!("seeds by source, fault and scope: {}", counts.join(", "));
     }
     println!(
         "{} seeds, {} broken, {} occurrences\n{:?}",

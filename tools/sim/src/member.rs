@@ -87,6 +87,7 @@ impl Member {
 impl World {
     /// Starts a member's process on what its disk holds.
     pub(crate) fn boot(&mut self, member: usize) {
+        let alongside = self.alongside_settings();
         let known = &mut self.members[member];
         known.life += 1;
         let life = known.life;
@@ -115,6 +116,9 @@ impl World {
         });
         if let Some(bug) = self.plant.and_then(PlantedBug::in_engine) {
             engine.plant(bug);
+        }
+        if let Some(settings) = alongside {
+            engine.enable_alongside(settings);
         }
         known.engine = Some(engine);
         self.await_alerts(member);
@@ -202,6 +206,7 @@ impl World {
         for effect in effects {
             self.note_effect(member, &effect);
             self.note_page(member, &effect);
+            self.hear_page(member, &effect);
             self.check_asked(member, &effect);
             self.check_silences(member, &effect);
             if let Effect::Commit {
@@ -303,9 +308,13 @@ impl World {
         if self.members[member].life != life || self.members[member].engine.is_none() {
             return;
         }
-        let Some(effect) = self.pass_illnesses(member, life, effect) else {
-            return;
-        };
+        if let Some(effect) = self.pass_illnesses(member, life, effect) {
+            self.run_effect(member, life, effect);
+        }
+    }
+
+    /// The same for an effect that no illness holds up any more.
+    pub(crate) fn run_effect(&mut self, member: usize, life: u64, effect: Effect) {
         match effect {
             Effect::Propose { id, command } => self.propose(member, id, &command),
             Effect::Fetch { .. }
@@ -330,7 +339,7 @@ impl World {
             Effect::Recall { .. } | Effect::Focus { .. } | Effect::CountClosely { .. } => {}
             // The seeded worlds have no charts, no hooks and no logs.
             Effect::Build(_) | Effect::Inspect(_) | Effect::ReadLogs(_) => {}
-            // Nor do they have another deployer.
+            // regraft has no access to the repository of their deployer, and may not nudge it.
             Effect::FindBranch(_)
             | Effect::ReadFile(_)
             | Effect::Track(_)

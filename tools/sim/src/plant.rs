@@ -96,6 +96,12 @@ pub enum PlantedBug {
     SilentWait,
     /// A sick member keeps its targets, its incidents and the lead.
     SickKeepsWork,
+    /// A verification needs no source of evidence.
+    VerifiesUnseen,
+    /// Views show ready pods as healthy, whatever their users get.
+    GreenWhileFailing,
+    /// A status leaves its blind spots out, so nobody hears of them.
+    BlindSpotUnreported,
 }
 
 impl PlantedBug {
@@ -145,6 +151,9 @@ impl PlantedBug {
         PlantedBug::ApprovalQueues,
         PlantedBug::SilentWait,
         PlantedBug::SickKeepsWork,
+        PlantedBug::VerifiesUnseen,
+        PlantedBug::GreenWhileFailing,
+        PlantedBug::BlindSpotUnreported,
     ];
 
     /// The ailment that shows it, if only one does.
@@ -195,6 +204,17 @@ impl PlantedBug {
         )
     }
 
+    /// Whether only the worlds with a sick member or an outage show it.
+    pub(crate) fn needs_sickness(self) -> bool {
+        matches!(
+            self,
+            PlantedBug::SickKeepsWork
+                | PlantedBug::VerifiesUnseen
+                | PlantedBug::GreenWhileFailing
+                | PlantedBug::BlindSpotUnreported
+        )
+    }
+
     /// Whether only people who arrange files otherwise show it.
     pub(crate) fn is_about_arrangements(self) -> bool {
         matches!(
@@ -208,7 +228,7 @@ impl PlantedBug {
         matches!(self, PlantedBug::UnseenIsListed | PlantedBug::LostIsReady)
     }
 
-    /// The bug of the engine's stages that stands for it; none when it is in the runner or the repo.
+    /// The bug of the engine's stages that stands for it; none when it is in the runner, the repo or the views.
     pub(crate) fn in_engine(self) -> Option<Bug> {
         match self {
             PlantedBug::PruneAfterProblems => Some(Bug::PruneAfterProblems),
@@ -235,6 +255,8 @@ impl PlantedBug {
             PlantedBug::ApprovalQueues => Some(Bug::ApprovalQueues),
             PlantedBug::SilentWait => Some(Bug::SilentWait),
             PlantedBug::SickKeepsWork => Some(Bug::SickKeepsWork),
+            PlantedBug::VerifiesUnseen => Some(Bug::VerifiesUnseen),
+            PlantedBug::BlindSpotUnreported => Some(Bug::BlindSpotUnreported),
             _ => None,
         }
     }
@@ -286,6 +308,9 @@ impl PlantedBug {
             PlantedBug::ApprovalQueues => "approval-queues",
             PlantedBug::SilentWait => "silent-wait",
             PlantedBug::SickKeepsWork => "sick-keeps-work",
+            PlantedBug::VerifiesUnseen => "verifies-unseen",
+            PlantedBug::GreenWhileFailing => "green-while-failing",
+            PlantedBug::BlindSpotUnreported => "blind-spot-unreported",
         }
     }
 }

@@ -121,7 +121,9 @@ impl World {
         member: usize,
         known: Option<&Revision>,
     ) -> Result<(Revision, Option<Relation>), String> {
-        let (true, Some(tip)) = (self.reaches_git(member), self.remote.tip().cloned()) else {
+        let mirrored = self.distorted_tip(member).transpose()?;
+        let tip = mirrored.or_else(|| self.remote.tip().cloned());
+        let (true, Some(tip)) = (self.reaches_git(member), tip) else {
             return Err("the remote does not answer".to_owned());
         };
         self.fetch_into(member);

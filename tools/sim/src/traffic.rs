@@ -243,6 +243,15 @@ impl World {
         };
         meter.known = workloads;
         let spec = meter.spec.clone();
+        if self.sick.outage.is_some() {
+            let next = Occurrence::Measure {
+                member,
+                cluster,
+                number,
+                moment: self.read_recorded((member, cluster), &spec, moment),
+            };
+            return self.after(spec.interval.as_millis(), next);
+        }
         let now = self.now;
         let mut silences = self.traffic.silences.iter();
         let is_silent = silences.any(|it| it.holds(cluster, now))
@@ -348,7 +357,7 @@ impl World {
 }
 
 /// What a source has of the workloads in a cluster.
-fn measured(
+pub(crate) fn measured(
     traffic: &mut Traffic,
     (past, ailments): (&Past, &Ailments),
     cluster: &Cluster,

@@ -6,6 +6,7 @@ use crate::apply::ApplyRun;
 use crate::calls::Calls;
 use crate::check::Checks;
 use crate::defaults::Defaults;
+use crate::flux::Flux;
 use crate::git::{Push, Remote};
 use crate::kube::Cluster;
 use crate::link::Link;
@@ -64,6 +65,12 @@ pub(crate) enum Occurrence {
         event: Box<Event>,
     },
     Perform {
+        member: usize,
+        life: u64,
+        effect: Box<Effect>,
+    },
+    /// The edge has waited long enough for a slow Git server.
+    GitTimeout {
         member: usize,
         life: u64,
         effect: Box<Effect>,
@@ -144,7 +151,7 @@ pub(crate) enum Occurrence {
     CheckHealing,
     /// The releases of a world with the default Policy move on.
     FollowReleases,
-    /// The story of a world with a sick member moves on.
+    /// The story of a world with a sick member or an outage moves on.
     FollowSickness,
     /// Days pass without regraft.
     Away,
@@ -176,6 +183,7 @@ pub(crate) struct World {
     pub(crate) teams: Teams,
     pub(crate) defaults: Defaults,
     pub(crate) sick: Sick,
+    pub(crate) flux: Option<Flux>,
     pub(crate) runs: BTreeMap<u64, ApplyRun>,
     pub(crate) next_run: u64,
     pub(crate) checks: Checks,
@@ -243,6 +251,7 @@ impl World {
             ailments,
             teams: Teams::default(),
             defaults: defaults.unwrap_or_default(),
+            flux: sick.needs_flux().then(Flux::default),
             sick,
             runs: BTreeMap::new(),
             next_run: 0,
@@ -256,6 +265,7 @@ impl World {
         let base = world.found_base(seed, options);
         world.found_repository(base);
         world.found_state();
+        world.reconcile_flux();
         for member in 0..MEMBERS {
             world.boot(member);
         }
@@ -365,6 +375,11 @@ impl World {
                 life,
                 effect,
             } => self.perform(member, life, *effect),
+            Occurrence::GitTimeout {
+                member,
+                life,
+                effect,
+            } => self.run_effect(member, life, *effect),
             Occurrence::ProposalArrives {
                 member,
                 life,
@@ -455,6 +470,7 @@ impl Occurrence {
             | Occurrence::Pulse { member, .. }
             | Occurrence::Deliver { member, .. }
             | Occurrence::Perform { member, .. }
+            | Occurrence::GitTimeout { member, .. }
             | Occurrence::ProposalTimer { member, .. }
             | Occurrence::AnswerArrives { member, .. }
             | Occurrence::Replicate { member, .. }

@@ -8,7 +8,7 @@ use crate::world::{Occurrence, World};
 use regraft_engine::Effect;
 use regraft_model::finding::{Change, SyncState};
 use regraft_model::id::{ClusterName, LockScope, MemberId, TargetKey};
-use regraft_model::incident::Incident;
+use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::waiting::{arrived_at, is_stalled};
 use regraft_model::{IncidentId, InvariantId, StepReason};
@@ -17,7 +17,7 @@ use regraft_state::record::{Confirmation, Subject};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Clocks of two members are never further apart.
-pub(super) const CLOCKS_APART_MS: i64 = 5_000;
+pub(crate) const CLOCKS_APART_MS: i64 = 5_000;
 /// A target that has been unseen for this long is away, like an unreachable one.
 const AWAY_AFTER_MS: i64 = 20_000;
 
@@ -73,6 +73,7 @@ impl World {
                 let message = format!("{} was reported under a stale fence", status.key);
                 self.fail(Some(InvariantId::I2), message);
             }
+            self.check_verdict(status);
         }
     }
 
@@ -118,6 +119,9 @@ impl World {
     fn advanced(&mut self, incident: &IncidentId, transition: &Transition) {
         match transition {
             Transition::End { outcome, .. } => {
+                if *outcome == OutcomeKind::Verified {
+                    self.check_verified_repair(incident);
+                }
                 *self
                     .checks
                     .tally

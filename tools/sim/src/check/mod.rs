@@ -2,13 +2,16 @@
 
 mod actions;
 mod cluster;
+mod failures;
 mod git;
 mod log;
 mod metrics;
 mod moves;
 mod rest;
 mod sight;
+mod verdicts;
 
+pub(crate) use log::CLOCKS_APART_MS;
 pub(crate) use rest::is_settled;
 
 use regraft_model::id::{IncidentId, TargetKey};
@@ -45,6 +48,11 @@ pub(crate) struct Checks {
     decisions: usize,
     /// Those when the world came to rest.
     decisions_at_rest: usize,
+    /// When each target got its newest verdict.
+    verdicts: BTreeMap<TargetKey, i64>,
+    /// Since when each cluster that is down has been so.
+    pub(crate) down_since: BTreeMap<usize, i64>,
+    failures: failures::Failures,
     /// What the seed reached, for the summary.
     pub(crate) tally: Tally,
 }
@@ -121,8 +129,10 @@ pub struct Tally {
     pub defaults: BTreeMap<&'static str, u64>,
     /// Their longest time from a release to its revert or proposal, without faults of members or a lagging cluster.
     pub slowest_answer_ms: i64,
-    /// The worlds with a sick member, by their kind and by what they reached.
+    /// The worlds with a sick member or an outage, by their kind and by what they reached.
     pub sick: BTreeMap<&'static str, u64>,
+    /// The worlds with an outage that ran to their end, by `source/fault/scope`.
+    pub outages: BTreeMap<String, u64>,
     /// Log entries.
     pub entries: u64,
 }
@@ -132,6 +142,9 @@ impl Tally {
     pub fn add(&mut self, other: &Tally) {
         for (outcome, count) in &other.outcomes {
             *self.outcomes.entry(outcome.clone()).or_default() += count;
+        }
+        for (case, count) in &other.outages {
+            *self.outages.entry(case.clone()).or_default() += count;
         }
         for (own, others) in [
             (&mut self.actions, &other.actions),

@@ -33,6 +33,7 @@ impl World {
                 world.play_people(release);
             }
         });
+        self.check_failures();
         let is_rush = self.defaults.is_rush;
         let unfinished = self.defaults.releases.iter().find(|release| {
             let last_change = match release.twist {

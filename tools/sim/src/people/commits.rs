@@ -14,7 +14,8 @@ impl World {
         for name in clusters {
             let blob = self.remote.store.blob(Content::Cluster {
                 name: name.clone(),
-                is_measured: self.traffic.is_measured,
+                // A world with an outage keeps the default interval.
+                is_measured: self.traffic.is_measured && self.sick.outage.is_none(),
             });
             files.insert(format!(".regraft/cluster-{name}.yaml"), blob);
         }
@@ -25,8 +26,10 @@ impl World {
         files.insert(".regraft/policy.yaml".to_owned(), policy);
         for planned in self.scenario.applications.clone() {
             let name = &planned.name;
-            let blob = self.remote.store.blob(self.application_file(name));
-            files.insert(format!(".regraft/{name}.yaml"), blob);
+            if self.flux.is_none() {
+                let blob = self.remote.store.blob(self.application_file(name));
+                files.insert(format!(".regraft/{name}.yaml"), blob);
+            }
             let mut workloads = vec![name.clone()];
             if planned.has_worker {
                 workloads.push(format!("{name}-worker"));

@@ -66,7 +66,7 @@ impl World {
             .filter(up)
             .filter(|other| *other == leader || self.are_joined(leader, *other))
             .count();
-        up(&leader) && reachable * 2 > self.members.len()
+        up(&leader) && reachable * 2 > self.members.len() && !self.do_all_disks_hang()
     }
 
     fn are_joined(&self, one: usize, other: usize) -> bool {

@@ -14,6 +14,8 @@ const PROBE_TIMEOUT_MS: i64 = 10_000;
 const HANG_UNSEEN_MS: i64 = 14_000;
 /// A request to Git that hangs looks this often whether it can go on.
 const HELD_MS: i64 = 1_000;
+/// In a world with an outage, the edge gives such a request up after this time.
+const GIT_TIMEOUT_MS: i64 = 30_000;
 
 /// How a request goes wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,7 +116,7 @@ impl World {
         }
     }
 
-    /// Lets a request to Git hang until the cure, or declines a push. Returns the effect if no illness takes it.
+    /// Lets a request to Git hang until the cure or its timeout, or declines a push. Returns the effect if no illness takes it.
     pub(crate) fn pass_illnesses(
         &mut self,
         member: usize,
@@ -132,6 +134,16 @@ impl World {
             self.note_push(member);
         }
         match (self.lack(member, &of_repository(kind)), effect) {
+            (Some(Pace::Hangs), effect) if self.sick.outage.is_some() => {
+                let effect = Box::new(effect);
+                let timeout = Occurrence::GitTimeout {
+                    member,
+                    life,
+                    effect,
+                };
+                self.after(GIT_TIMEOUT_MS, timeout);
+                None
+            }
             (Some(Pace::Hangs), effect) => {
                 let effect = Box::new(effect);
                 let again = Occurrence::Perform {
@@ -165,6 +177,11 @@ impl World {
     /// Whether a member cannot apply the log. A full disk leaves the state its reserve.
     pub(crate) fn does_disk_hang(&self, member: usize) -> bool {
         self.lack(member, &Ability::DISK) == Some(Pace::Hangs)
+    }
+
+    /// Whether no member can append to the log.
+    pub(crate) fn do_all_disks_hang(&self) -> bool {
+        (0..self.members.len()).all(|member| self.does_disk_hang(member))
     }
 
     pub(crate) fn lacks_metrics(&self, member: usize, cluster: usize) -> bool {

@@ -12,9 +12,9 @@ use regraft_model::{Incident, MemberId, TargetKey};
 use std::collections::BTreeMap;
 
 /// Interval of the checkers.
-const FOLLOW_MS: i64 = 1_000;
+pub(super) const FOLLOW_MS: i64 = 1_000;
 /// The edge probes the disk once in so many of these intervals.
-const FOLLOWS_A_DISK_PROBE: i64 = 5;
+pub(super) const FOLLOWS_A_DISK_PROBE: i64 = 5;
 /// Every story is over by then.
 const LONGEST_MS: i64 = 3_600_000;
 /// Share in percent of the worlds that go on until they are at rest.
@@ -43,11 +43,12 @@ pub(super) struct Story {
 impl World {
     pub(crate) fn follow_sickness(&mut self) {
         let Some(script) = self.sick.script else {
-            return;
+            return self.follow_outage();
         };
         self.observe_story();
         self.play_story(script);
         self.check_sickness();
+        self.check_failures();
         if self.sick.story.is_in_effect && self.is_back_at_work() {
             self.end_story(script);
         } else if self.now > EPOCH_MS + LONGEST_MS {
