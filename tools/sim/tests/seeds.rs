@@ -54,11 +54,16 @@ fn every_invariant_holds_in_fifty_worlds() {
 
 #[track_caller]
 fn check(troubles: Troubles, seeds: u64) -> Tally {
+    check_from(1, troubles, seeds)
+}
+
+#[track_caller]
+fn check_from(first: u64, troubles: Troubles, seeds: u64) -> Tally {
     let options = Options {
         troubles,
         ..Options::default()
     };
-    let summary = run_many(1, seeds, threads(), &options, OnBroken::Stop, |_| {});
+    let summary = run_many(first, seeds, threads(), &options, OnBroken::Stop, |_| {});
     if let Some(broken) = summary.broken.first() {
         panic!("{}", broken.report());
     }
@@ -98,7 +103,7 @@ fn five_bad_releases_are_answered_within_three_minutes_while_a_cluster_is_down()
     );
 }
 
-/// Twenty seeds have every kind, failing and hanging, on the leader and on a follower.
+/// The first twenty seeds have every kind, failing and hanging, on the leader and on a follower.
 #[test]
 fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time() {
     let reached = check(Troubles::Sick, 20).sick;
@@ -108,6 +113,21 @@ fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time
     for situation in ["hangs", "handovers", "moved targets"] {
         assert!(reached[situation] > 0, "no {situation}: {reached:?}");
     }
+}
+
+/// The seeds after those twenty have each combination of source, fault and scope that has a meaning.
+#[test]
+fn each_outage_of_each_source_keeps_every_promise() {
+    let tally = check_from(21, Troubles::Sick, 34);
+    assert_eq!(tally.outages.len(), 34, "{:?}", tally.outages);
+    for (situation, count) in &tally.sick {
+        assert!(*count > 0, "no {situation}: {:?}", tally.sick);
+    }
+    for timing in ["before", "during"] {
+        let situation = format!("releases {timing} an outage");
+        assert!(tally.sick.contains_key(situation.as_str()), "{tally:?}");
+    }
+    assert!(tally.outcomes.contains_key("Verified"), "{tally:?}");
 }
 
 /// One world in a hundred gets that far, so fifty are too few to rely on. If a change moves the worlds, choose another seed.

@@ -26,9 +26,10 @@ impl World {
         let is_new = |verdict: fn(&TargetStatus) -> Option<i64>| {
             verdict(status).is_some() && verdict(status) != before.and_then(verdict)
         };
-        let cluster = self.cluster_number(&status.key.cluster);
-        let Some(cluster) = cluster.filter(|_| is_new(verified_release) || is_new(passed_release))
-        else {
+        if !is_new(verified_release) && !is_new(passed_release) {
+            return;
+        }
+        let Some(cluster) = self.cluster_number(&status.key.cluster) else {
             return;
         };
         self.checks.verdicts.insert(status.key.clone(), self.now);

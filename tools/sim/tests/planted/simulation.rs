@@ -310,16 +310,37 @@ fn a_wait_without_a_page_is_found() {
     check_with_defaults(PlantedBug::SilentWait, 4, "pages");
 }
 
-#[test]
-fn a_sick_member_that_keeps_its_work_is_found() {
-    let (violation, report, seed) = found_with_report(PlantedBug::SickKeepsWork, 1);
-    // If the repair needs that member, it is late first.
-    let is_broken = |promise: &str| violation.promise.starts_with(promise);
-    assert!(is_broken("relief") || is_broken("repair"), "{report}");
+/// A bug that breaks one of these promises in a world with a sick part. Without the bug, that world keeps all promises.
+#[track_caller]
+fn check_with_sickness(bug: PlantedBug, seed: u64, promises: &[&str]) {
+    let (violation, report, seed) = found_with_report(bug, seed);
+    let is_broken = |promise: &&str| violation.promise.starts_with(promise);
+    assert!(promises.iter().any(is_broken), "{report}");
     let options = Options {
         troubles: Troubles::Sick,
         ..Options::default()
     };
     let control = run(seed, &options);
     assert!(control.violation.is_none(), "{}", control.report());
+}
+
+#[test]
+fn a_sick_member_that_keeps_its_work_is_found() {
+    // If the repair needs that member, it is late first.
+    check_with_sickness(PlantedBug::SickKeepsWork, 1, &["relief", "repair"]);
+}
+
+#[test]
+fn a_verdict_without_sight_is_found() {
+    check_with_sickness(PlantedBug::VerifiesUnseen, 21, &["verdicts"]);
+}
+
+#[test]
+fn a_view_that_is_green_while_requests_fail_is_found() {
+    check_with_sickness(PlantedBug::GreenWhileFailing, 21, &["views"]);
+}
+
+#[test]
+fn a_failure_behind_an_unreported_blind_spot_is_found() {
+    check_with_sickness(PlantedBug::BlindSpotUnreported, 21, &["silence"]);
 }
