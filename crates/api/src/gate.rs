@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 
 /// The gate never compares a version with an encrypted image, because its answer would confirm a guess.
 const HIDDEN_VERSION: &str = "regraft cannot tell whether the version is deployed, because an image or the chart comes from an encrypted value";
-const HIDDEN_VERSION_NEXT: &str = "if the version is that one, use --revision instead of --version";
+const HIDDEN_VERSION_NEXT: &str =
+    "to wait for an encrypted version, use --revision instead of --version";
 
 words! {
     /// The answer of a gate, from the best to the worst.
@@ -187,9 +188,9 @@ impl GateQuery {
             let message = "a later release replaced the version before regraft had a result for it";
             return (GateResult::Inconclusive, message.to_owned());
         }
-        let message = release
-            .why_untried()
-            .unwrap_or_else(|| "regraft is still verifying the version's first run".to_owned());
+        let message = release.why_untried().unwrap_or_else(|| {
+            "regraft is still verifying the first release with this version".to_owned()
+        });
         (GateResult::Pending, message)
     }
 

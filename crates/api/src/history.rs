@@ -264,7 +264,7 @@ fn reason(release: &Release) -> String {
         },
         (_, ReleaseVerdict::TooLittleTraffic) => match busiest.requests {
             Some(requests) if requests >= Figures::MIN_REQUESTS => format!(
-                "the release stayed healthy, but its metrics do not show that it served these {requests} requests itself; see `regraft doctor`"
+                "the release stayed healthy, but the metrics do not show whether its own pods served the {requests} requests; see `regraft doctor`"
             ),
             Some(requests) => format!(
                 "the release stayed healthy, but had too little traffic to tell whether it is good (requests: {requests})"
@@ -277,7 +277,7 @@ fn reason(release: &Release) -> String {
             "another release replaced it before regraft could verify it".to_owned()
         }
         (_, ReleaseVerdict::Pending) if release.is_withdrawn => {
-            "regraft has withdrawn its verdict, because the metrics had stopped before it".to_owned()
+            "regraft has withdrawn its result for this release, because the metrics had already stopped when it decided".to_owned()
         }
         (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => match successes(&busiest) {
             Some(share) if busiest.successes < busiest.requests => {

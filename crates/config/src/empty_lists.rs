@@ -161,8 +161,8 @@ mod tests {
              alertmanagers:\n- name: main\n  urls: ['http://127.0.0.1:9093']\n  clusters:\n",
         );
         let expected = [
-            "6: `sources` has no entries, so regraft reads it as if the key were absent",
-            "8: `dashboard.tokens` has no entries, so regraft reads it as if the key were absent",
+            "6: `sources` has no entries, so regraft treats the key as not set",
+            "8: `dashboard.tokens` has no entries, so regraft treats the key as not set",
             "13: `alertmanagers[].clusters` has no entries, so it matches everything",
         ];
         assert_eq!(warnings, expected);

@@ -166,10 +166,10 @@ impl Words {
                 Kind::MemberFault => "No member has reported this problem for an hour.",
                 Kind::HistoryRewritten => "Repairs in this repository are no longer paused.",
                 Kind::SickMember => {
-                    "The member has recovered, or regraft no longer needs it for this."
+                    "The member has recovered, or no longer needs the disk, cluster or repository that it could not use."
                 }
                 Kind::Incident => "This incident is no longer in regraft's records.",
-                Kind::BlindSpot => "The source is back, or no application depends on it any more.",
+                Kind::BlindSpot => "regraft can read this source of evidence again, or no application depends on it any more.",
                 _ => "regraft no longer sees this problem.",
             }
             .to_owned(),

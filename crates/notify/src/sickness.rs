@@ -25,12 +25,17 @@ pub(crate) fn of_members(view: &View) -> Vec<Subject> {
 fn of_member(sicknesses: &[Sickness<'_>]) -> Option<Subject> {
     let (gravest, others) = sicknesses.split_first()?;
     let (member, ability) = (gravest.member, gravest.ability);
-    let mut why = vec![sentence(&format!("Its probe fails: {}", gravest.cause))];
+    let mut why = vec![sentence(&format!(
+        "The member's self-check fails: {}",
+        gravest.cause
+    ))];
     let named = others.iter().take(NAMED_MAX - 1);
     why.extend(named.map(|other| format!("It also cannot {}.", other.ability)));
     if sicknesses.len() > NAMED_MAX {
         let more = sicknesses.len() - NAMED_MAX;
-        why.push(format!("`regraft get members` lists {more} more."));
+        why.push(format!(
+            "`regraft get members` lists {more} more of its failing checks."
+        ));
     }
     why.push("regraft moves the affected work to any member that can do it.".to_owned());
     let words = Words {

@@ -60,8 +60,7 @@ pub(crate) fn dangers(case: &Case<'_>, revert: &Revert<'_>) -> Vec<String> {
         return Vec::new();
     }
     let stopped = switched_off(revert).map(|(key, _)| format!("switches {key} off"));
-    let undone = established(case, revert)
-        .map(|key| format!("takes {key} back to before its verified release"));
+    let undone = established(case, revert).map(|key| format!("undoes a verified release of {key}"));
     stopped.chain(undone).collect()
 }
 

@@ -126,7 +126,7 @@ fn applications(
         copied_bytes += sizes.get(application.policy.name.as_str()).unwrap_or(&0);
         if copied_bytes > MAX_POLICY_COPIES_BYTES {
             let message = format!(
-                "each Application has a copy of its Policy, and the copies up to here take more than {} MiB",
+                "regraft keeps a copy of the Policy for each Application, and with this Application the copies exceed {} MiB",
                 MAX_POLICY_COPIES_BYTES >> 20
             );
             let action =

@@ -167,7 +167,7 @@ impl Search<'_> {
                 "list what it should match, or remove the key if you mean everything",
             ),
             None if key.is_null && self.lists.0.contains(key.path) => (
-                "regraft reads it as if the key were absent",
+                "regraft treats the key as not set",
                 "add the entries, or remove the key",
             ),
             None => return None,

@@ -100,8 +100,11 @@ pub(crate) fn advice(owner: Option<&str>) -> String {
         Some(owner) if READ_IN_CLUSTERS.contains(&owner) => format!(
             "put it into a ConfigMap that {owner} reads, or move it out of the application's path"
         ),
-        Some(_) => "leave it there, or move it out of the application's path".to_owned(),
-        None => "add both fields, or move the file out of the application's path".to_owned(),
+        Some(_) => "no action is needed, but you can move the file out of the application's path"
+            .to_owned(),
+        None => {
+            "add `apiVersion` and `kind`, or move the file out of the application's path".to_owned()
+        }
     }
 }
 

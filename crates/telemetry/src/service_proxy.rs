@@ -158,7 +158,7 @@ fn blocked(error: &AskError, next: String) -> AskError {
 
 fn advice_inside(service: &Found) -> String {
     format!(
-        "regraft has tried the API server's proxy and {}; if it runs, allow regraft's pods to reach its port {} in the NetworkPolicies of the namespace {} and of regraft's own",
+        "regraft has tried the API server's proxy and {}; if the service is running, allow regraft's pods to reach its port {} in the NetworkPolicies of the namespace {} and of regraft's namespace",
         service.url(),
         service.pod_port,
         service.namespace
@@ -167,7 +167,7 @@ fn advice_inside(service: &Found) -> String {
 
 fn advice_outside(service: &Found) -> String {
     format!(
-        "if it runs, allow the control plane to reach its port {} in the nodes' firewall (on EKS, their security group) and in the NetworkPolicies of the namespace {}; or set `metrics.url` in the Cluster to an address that the members can reach, which inside that cluster is {}",
+        "if the service is running, allow the control plane to reach its port {} in the nodes' firewall (on EKS, their security group) and in the NetworkPolicies of the namespace {}; or set `metrics.url` in the Cluster to an address that the members can reach, which inside that cluster is {}",
         service.pod_port,
         service.namespace,
         service.url()
@@ -262,7 +262,7 @@ mod tests {
     #[tokio::test]
     async fn a_member_outside_the_cluster_names_the_firewall_and_the_url() {
         let (error, _) = check("monitoring", silence(), Vantage::Outside, echo).await;
-        insta::assert_snapshot!(error, @"regraft cannot reach Prometheus: no response within 30s; if it runs, allow the control plane to reach its port 9090 in the nodes' firewall (on EKS, their security group) and in the NetworkPolicies of the namespace monitoring; or set `metrics.url` in the Cluster to an address that the members can reach, which inside that cluster is http://prometheus.monitoring.svc:80");
+        insta::assert_snapshot!(error, @"regraft cannot reach Prometheus: no response within 30s; if the service is running, allow the control plane to reach its port 9090 in the nodes' firewall (on EKS, their security group) and in the NetworkPolicies of the namespace monitoring; or set `metrics.url` in the Cluster to an address that the members can reach, which inside that cluster is http://prometheus.monitoring.svc:80");
     }
 
     #[tokio::test]

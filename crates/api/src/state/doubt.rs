@@ -31,7 +31,7 @@ pub(super) fn lacks_of_sight(view: &View, status: &TargetStatus) -> Vec<Reason> 
     }
     if is_changing_member(view, &status.key) {
         let text = format!(
-            "the last report is from member {}, and the member that has taken over has not reported yet",
+            "this status is from member {}; another member now manages the application, and has not reported yet",
             status.member
         );
         reasons.push(Reason::new(text, undated));

@@ -67,7 +67,7 @@ pub(super) fn fault(view: &View, incidents: &[&Incident], status: &TargetStatus)
     let unresolved = own_harmful(incidents, &status.key.application)
         .find(|incident| unresolved_in(view, incident, status) == Some(Unresolved::Failing))?;
     let text = format!(
-        "incident {} has ended, but its failure goes on",
+        "incident {} has ended, but the application is still failing",
         unresolved.id
     );
     Some(Reason::new(text, unresolved.opened_at))
@@ -136,7 +136,7 @@ fn of_finding(
     };
     if origin != *key {
         harm.text = format!(
-            "its change is a suspect in incident {}; {}",
+            "a change to this application is a suspect in incident {}; {}",
             incident.id, harm.text
         );
     }
@@ -159,7 +159,7 @@ fn of_signals(incident: &Incident, status: &TargetStatus) -> Option<Reason> {
         None if lacks_pods => {
             let signal = recorded.first()?;
             (
-                format!("{} lacks ready pods.", signal.workload.name),
+                format!("{} has too few ready pods.", signal.workload.name),
                 signal.since,
             )
         }

@@ -243,7 +243,7 @@ fn own_reasons(status: &TargetStatus) -> Vec<Reason> {
         && status.health == Health::Healthy
         && status.sync.state == SyncState::Synced
     {
-        let text = "it has no workloads, so regraft judges no pods and no requests";
+        let text = "it has no workloads, so regraft has no pods or requests to check";
         reasons.push(Reason::new(text, status.health_since));
     }
     reasons

@@ -180,7 +180,7 @@ fn obstacle(incident: &Incident) -> Option<String> {
         guards.find(|result| result.guard != Guard::Mode && result.answer == Answer::Propose)?;
     let is_pending = incident.is_open() && incident.committed.is_none();
     let need = match (result.guard.is_limit(), is_pending) {
-        (true, true) => "waits for its turn, or for an approval,",
+        (true, true) => "is queued until a limit allows it or someone approves it,",
         (true, false) => "had to wait",
         (false, true) => "needs approval",
         (false, false) => "needed approval",

@@ -61,7 +61,7 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         (_, Some(OutcomeKind::Vetoed)) => format!("Someone vetoed the repair of {name}"),
         (_, Some(OutcomeKind::Escalated)) if is_over => {
-            format!("The failure of {name} was handed to a person, and is over")
+            format!("regraft escalated the failure of {name}, which has since ended")
         }
         _ if incident.was_made_worse() => {
             match (is_step_back && incident.committed.is_some(), incident.phase) {
@@ -168,7 +168,8 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
         (Some(approval), ..)
             if approval.actor == Approval::TIMEOUT && approval.diff_hash == plan.diff_hash =>
         {
-            "Nobody answered the proposal in time, and the policy lets it proceed.".to_owned()
+            "Nobody answered the proposal in time, so the policy allowed regraft to commit it."
+                .to_owned()
         }
         (Some(approval), ..) if incident.is_approved() && !approval.is_by_merge() => {
             match incident.is_open() || incident.committed.is_some() {

@@ -234,7 +234,7 @@ fn an_application_without_workloads_fails_with_the_outage_that_it_is_suspected_o
         add_outage(&mut view, "cart-5", outcome);
         let suspect = target_state(&view, &cart);
         assert_eq!(suspect.state, TargetState::Failing);
-        let words = "its change is a suspect in incident cart-5; web: 50% of its requests fail";
+        let words = "a change to this application is a suspect in incident cart-5; web: 50% of its requests fail";
         assert!(suspect.message.starts_with(words), "{suspect:?}");
     }
 }

@@ -54,7 +54,10 @@ pub(super) fn overdue(scene: &Scene<'_>, is_behind: bool) -> Option<Loss> {
         ),
         StatusReport::Outdated => (
             SourceFault::Stale,
-            format!("{tool} has not reacted to the last change of {}", unit.key),
+            format!(
+                "{tool} has not yet reconciled the latest change to {}",
+                unit.key
+            ),
         ),
         StatusReport::Current if is_behind => return unnoticed_commit(scene),
         StatusReport::Current => return None,

@@ -102,7 +102,9 @@ impl Leader {
         let successors = fitness.successors_of_leader().into_iter();
         if let Some(to) = successors.min_by_key(|id| Some(*id) == tried) {
             self.handed_over = Some((now, to));
-            let message = format!("this member is sick, so it asks member {to} to lead");
+            let message = format!(
+                "this member's self-check fails, so it asks member {to} to take over as leader"
+            );
             out.log(Level::Warning, &format!("member/{}", state.member), message);
             out.push(Effect::HandOver { to });
         }

@@ -64,7 +64,7 @@ impl Remediation {
         let plan = incident.plan.as_ref()?;
         if step.head().as_ref() != Some(&plan.parent) {
             return Some(replan(
-                "the tip of the branch changed before the lock was granted",
+                "the branch got a new commit while the repair waited for its lock",
             ));
         }
         if let Some(refusal) = self.take_refusal() {

@@ -44,7 +44,9 @@ pub(super) fn mute_cleanup(incident: &Incident, transition: Transition) -> Trans
         } => message.as_str(),
         Transition::Wait {
             plan: Some(plan), ..
-        } if plan.delivery == Delivery::Propose => "removing the file would require approval",
+        } if plan.delivery == Delivery::Propose => {
+            "removing the operation's file from Git would require approval"
+        }
         _ => return transition,
     };
     let message = format!(

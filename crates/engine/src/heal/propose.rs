@@ -77,7 +77,7 @@ impl Remediation {
                     }
                     Decision::Act(_) if step.needs_rebuild(plan) => {
                         return Some(replan(format!(
-                            "{} takes only pull requests that are up to date, so regraft rebuilds the repair on its newest commit",
+                            "{} accepts only pull requests that are up to date, so regraft rebuilds the repair on its newest commit",
                             plan.branch
                         )));
                     }
@@ -166,7 +166,10 @@ impl Remediation {
         let pull = step.state.pull_requests.of(&proposal.id);
         if let Some(pull) = pull.filter(|pull| pull.is_closed && !pull.is_closed_by_bot) {
             let wait = step.wait_for("a person", format!("somebody has closed {}", pull.url));
-            return step.report(wait.way_out("reopen it, or approve the repair"), vec![]);
+            return step.report(
+                wait.way_out("reopen the pull request, or approve the repair"),
+                vec![],
+            );
         }
         self.follow(step, Decision::Act(newer))
     }
@@ -295,7 +298,7 @@ pub(super) fn announcement(
         .find(|result| incident.is_queued() && result.answer == Answer::Propose)
     {
         summary += &format!(
-            "; regraft pushes it by itself later, because {}",
+            "; regraft will push the repair by itself, but not yet, because {}",
             limit.message
         );
     }

@@ -144,7 +144,10 @@ pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
 fn needs_person(incident: &Incident, plan: &Plan) -> Option<String> {
     if incident.consent.is_some() && (incident.carries_out_request() || plan.mode == Mode::Observe)
     {
-        return Some("a timeout never counts as another team's approval".to_owned());
+        return Some(
+            "another team must approve the repair, and a timeout cannot replace that approval"
+                .to_owned(),
+        );
     }
     let mut guards = plan.guards.iter();
     if let Some(result) =

@@ -39,7 +39,7 @@ impl Step<'_> {
 
     pub(super) fn wait_for_sight(&self, spot: &BlindSpot) -> Wait {
         self.wait_for("evidence that its repair has helped", &*spot.message)
-            .way_out("run `regraft doctor`, which says how to restore the source")
+            .way_out("run `regraft doctor`, which says how to restore the missing data")
     }
 
     /// The end of a repair that has healed the pods, and that only a blind spot has kept from its verdict. If users suffered,

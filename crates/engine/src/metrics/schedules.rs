@@ -179,7 +179,7 @@ pub(crate) fn no_pods_ahead(
     }
     let autoscalers = observed.autoscalers();
     if !keeps_enough_incidents(target) {
-        let why = "more incidents ended within two days than regraft keeps, so it cannot tell whether a user vetoed this scaling";
+        let why = "regraft has discarded some incidents of the last two days, so it cannot tell whether a user vetoed this scaling";
         return Some(why.to_owned());
     }
     if min_replicas(target, git, observed, autoscalers.get(key), key).is_none() {

@@ -34,7 +34,7 @@ impl Announcer {
             out.log(
                 Level::Info,
                 &key,
-                format!("regraft no longer misses {name}"),
+                format!("regraft can see {name} again, or no longer needs to"),
             );
         }
     }

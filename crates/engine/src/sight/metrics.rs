@@ -281,7 +281,7 @@ pub(super) fn window(target: Target<'_>) -> Seconds {
 
 fn no_answer(target: Target<'_>) -> Loss {
     let cluster = &target.key.cluster;
-    let message = format!("regraft has no answer to its queries for the metrics of {cluster}");
+    let message = format!("regraft's queries for the metrics of {cluster} get no response");
     Loss::new(SourceFault::Failing, &message)
 }
 

@@ -172,7 +172,7 @@ fn unready_dependency(target: Target<'_>, dependency: &Dependency) -> Option<(Ho
             // A verified dependency has proved itself before its source was lost.
             Sight::NotSeen(Some(spot)) if status.verified != status.applied => {
                 let message = format!(
-                    "regraft cannot tell whether {name} is healthy in {cluster}, because it misses {}; see `regraft doctor`",
+                    "regraft cannot tell whether {name} is healthy in {cluster}, because regraft cannot see {}; see `regraft doctor`",
                     spot.source.noun()
                 );
                 return Some((Hold::Dependency, message));

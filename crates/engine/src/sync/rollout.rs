@@ -142,7 +142,7 @@ fn stopped(
 fn unseen(status: &TargetStatus) -> Option<(Hold, String)> {
     let (cluster, source) = (&status.key.cluster, blind_spot(status)?.source);
     let message = format!(
-        "{cluster} has the commit, and its health is unknown, because regraft misses {}",
+        "{cluster} has the commit, and its health is unknown, because regraft cannot see {}",
         source.noun()
     );
     Some((Hold::Turn, message))

@@ -175,7 +175,7 @@ fn a_revert_across_verified_releases_of_a_running_workload_needs_a_person() {
     assert_eq!(shop.git.proposals().len(), 1);
     assert_contains(
         &format!("{:?}", shop.newest_incident().plan),
-        "back to before its verified release",
+        "undoes a verified release of",
     );
 }
 

@@ -154,7 +154,7 @@ fn a_rollback_beyond_the_rights_is_a_proposal_that_no_timeout_approves() {
     assert_eq!(world.newest_incident().awaited_applications(), ["web"]);
     assert_contains(
         &ended(&mut world).outcome.unwrap().message,
-        "never counts as another team's approval",
+        "a timeout cannot replace that approval",
     );
     assert_eq!(world.file("web"), server("web", 2, ""));
 }

@@ -70,12 +70,12 @@ impl LogStores {
                 Ok(true) => Check::ok(
                     "logs",
                     cluster,
-                    "its log store responds, and has recent lines of pods",
+                    "its log store responds, and has recent pod logs",
                 ),
                 Ok(false) => Check::problem(
                     CheckResult::Warning,
                     ("logs", cluster),
-                    "its log store responds, but regraft finds no line of a pod from the last hour",
+                    "its log store responds, but regraft finds no pod logs from the last hour in it",
                     "check that the log shipper runs and adds Kubernetes metadata, and correct `index` and `fields` in `logStores`",
                 ),
                 Err(why) => failed(why, "check `logStores`"),

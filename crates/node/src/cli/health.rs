@@ -266,7 +266,8 @@ fn explain(error: &serde_saphyr::Error) -> String {
         | BudgetBreach::MergeKeys { .. }
         | BudgetBreach::RecordedAnchorEvents { .. }
         | BudgetBreach::RecordedAnchorBytes { .. } => {
-            "too many anchors, aliases or merges: write the values out".to_owned()
+            "too many anchors, aliases or merges: repeat the values instead of using aliases"
+                .to_owned()
         }
         _ => "too large to be read as YAML at once: split the file, or give JSON lines".to_owned(),
     }
@@ -347,7 +348,7 @@ mod tests {
         .join("\n");
         insta::assert_snapshot!(shown, @"
         error: NoObjects: cannot read objects from huge.yaml: more than 1024 YAML documents: split the file, or give JSON lines
-        error: NoObjects: cannot read objects from huge.yaml: too many anchors, aliases or merges: write the values out
+        error: NoObjects: cannot read objects from huge.yaml: too many anchors, aliases or merges: repeat the values instead of using aliases
         ");
     }
 

@@ -104,7 +104,9 @@ pub(super) async fn audit(mut client: Client, args: &AuditArgs) -> Result<(), Fa
         Ok(listing::audit(read(document)?, look().width))
     })?)?;
     if hides_bookkeeping && std::io::IsTerminal::is_terminal(&std::io::stdout()) {
-        complain("The gaps in the numbers are routine entries. Add --all to list them.\n");
+        complain(
+            "Routine entries are hidden, so the entry numbers have gaps. Add --all to list them.\n",
+        );
     }
     warn_when_old(&mut client, args.freshness).await;
     Ok(())

@@ -72,7 +72,7 @@ fn details(out: &mut Page, verdict: &Verdict, now: Timestamp) {
     let wrong = Vec::from_iter(verdict.wrong.iter().map(|id| id.as_str())).join(", ");
     let saved = (verdict.saved_ms > 0).then(|| {
         format!(
-            "{} of waiting for repairs, in auto mode",
+            "{} of waiting for repairs, if auto mode had been on",
             span(verdict.saved_ms)
         )
     });

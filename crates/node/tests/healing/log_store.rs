@@ -44,7 +44,7 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
     };
     let shop = Shop::start(dir, setup);
     let report = shop.fleet.ask(1, &["doctor", "--read-only"]).unwrap();
-    assert!(report.contains("finds no line of a pod"), "{report}");
+    assert!(report.contains("finds no pod logs"), "{report}");
     let bad_pod = Mutex::new(String::new());
     let serve = |pods: Vec<(String, bool)>| {
         for (pod, is_bad) in pods {
@@ -80,7 +80,7 @@ fn stored_errors_revert_a_release_and_outlive_its_pods() {
     });
 
     let report = shop.fleet.ask(1, &["doctor", "--read-only"]).unwrap();
-    assert!(report.contains("has recent lines of pods"), "{report}");
+    assert!(report.contains("has recent pod logs"), "{report}");
     let pod = bad_pod.into_inner().unwrap();
     assert!(shop.pods().iter().all(|(name, _)| *name != pod));
     let log = shop.fleet.ask(1, &["logs", "shop", &pod]).unwrap();

@@ -120,7 +120,7 @@ fn a_repository_without_configuration_is_deployed_healed_and_moved_into_git() {
 
 fn the_user_sees_each_folder_before_anything_changes(home: &Home, plane: &ControlPlane) {
     let listed = home.refused(&["origin.git", "--yes"], 2, "NoFolder");
-    assert!(listed.contains("Leaving out apps/blog/base, "), "{listed}");
+    assert!(listed.contains("Skipping apps/blog/base, "), "{listed}");
     let table = listed
         .lines()
         .filter(|line| line.starts_with("  ") && !line.contains("next:"));

@@ -58,7 +58,7 @@ fn no_request_fails(case: &Case<'_>) -> Option<String> {
             && graph_of(case, cluster).callers_succeed(&name);
         is_unfelt.then(|| {
             Observation::NoRequestFails.sentence(&name)
-                + "; once one does, regraft may push the revert"
+                + "; once a request fails, regraft may push the revert"
         })
     });
     unfelt.collect::<Option<Vec<_>>>()?.pop()

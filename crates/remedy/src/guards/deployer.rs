@@ -59,7 +59,7 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
         (.., Some(_)) if deployer.previous.is_some() => propose(
             Guard::Deployer,
             format!(
-                "regraft has verified no revision yet; {} is an earlier release in the deployer's history",
+                "regraft has verified no revision yet; {} is an earlier release in the history of Flux or Argo CD",
                 case.history.from.short()
             ),
         ),

@@ -271,13 +271,15 @@ fn fit(
                     measure(rule.issue)
                 )
             }
-            None => format!("the signal has no severity, and the rule needs {threshold}"),
+            None => format!(
+                "the symptom has no measured value to compare with the rule's threshold of {threshold}"
+            ),
         });
     }
     let confidence = diagnosis.confidence_in(rule.action);
     if confidence < rule.confidence {
         return Err(format!(
-            "regraft is only {} sure that this treats the cause; the rule needs {}",
+            "regraft is only {} sure that this action fixes the cause; the rule needs {}",
             confidence.as_percent(),
             rule.confidence.as_percent()
         ));

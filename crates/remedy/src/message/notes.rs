@@ -51,7 +51,7 @@ fn lower_ranks(case: &Case<'_>, class: SignalClass, plan: &Plan) -> Vec<String> 
     let notes = failures.map(|(action, incident)| {
         let clusters = listed(incident.signals.keys().map(ClusterName::to_string));
         let again = if action == chosen {
-            " No other rule is left, so regraft tries it again."
+            " The playbook has no other rule left, so regraft tries this action again."
         } else {
             ""
         };

@@ -62,8 +62,10 @@ fn describe_end(case: &Case<'_>, class: Option<SignalClass>, task: &Task) -> Str
         (Task::BreakCircuit { .. }, _) => {
             format!("regraft removes it once the workload has responded normally for {after}.")
         }
-        _ if task.stands() => "That lasts until someone deletes the file.".to_owned(),
-        _ => "After that the file has no effect.".to_owned(),
+        _ if task.stands() => {
+            "The operation stays in effect until someone deletes its file.".to_owned()
+        }
+        _ => "Once the operation has run, its file has no effect.".to_owned(),
     }
 }
 

@@ -136,7 +136,11 @@ fn a_failed_action_is_still_tried_before_a_page() {
     scenario.application.policy.playbook.rules = actions.map(rule).to_vec();
     let plan = scenario.plan();
     assert_eq!(plan.action.as_str(), SCALE);
-    assert!(notes(&plan).unwrap().ends_with("regraft tries it again."));
+    assert!(
+        notes(&plan)
+            .unwrap()
+            .ends_with("regraft tries this action again.")
+    );
 }
 
 #[test]

@@ -180,13 +180,13 @@ impl Excess {
         let (reason, message, action) = match self {
             Self::Values => (
                 TOO_MANY_VALUES,
-                format!("the files up to here have more than {MAX_VALUES} values"),
+                format!("the files read so far have more than {MAX_VALUES} values"),
                 split,
             ),
             Self::Bytes => (
                 TOO_MANY_VALUES,
                 format!(
-                    "the files up to here take more than {} MiB of memory",
+                    "the files read so far take more than {} MiB of memory",
                     MAX_BYTES / MIB
                 ),
                 split,
@@ -194,7 +194,7 @@ impl Excess {
             Self::Repeated => (
                 TOO_MANY_VALUES,
                 format!(
-                    "the YAML aliases up to here expand to more than {} MiB",
+                    "the YAML aliases read so far expand to more than {} MiB",
                     REPEATED_BYTES / MIB
                 ),
                 "use fewer aliases, and do not nest them",

@@ -81,7 +81,7 @@ impl Remediation {
             }
             _ => step.wait_for(
                 "its commit",
-                "Git, a build or a dry run has not answered yet",
+                "regraft is still waiting for Git, a build or a dry run",
             ),
         };
         Some(waiting_step(StepReason::Paged, wait, vec![]))
@@ -217,7 +217,7 @@ pub(super) fn announce(
         } => {
             let mut text = propose::announcement(incident, plan, pushed_to, *deadline);
             if proceeds_on_timeout(facts.state, facts.sources, incident, plan) {
-                text.push_str("; without an answer, regraft then commits it");
+                text.push_str("; if nobody decides in time, regraft commits the repair");
             }
             (
                 // An approved one pages only if its merge needs a person.

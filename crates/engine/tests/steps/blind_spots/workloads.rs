@@ -129,7 +129,7 @@ fn an_application_waits_for_a_release_of_its_dependency_that_regraft_cannot_see(
     world.wait(60);
     assert_contains(
         &status(&world, "web").sync.message,
-        "regraft cannot tell whether db is healthy in eu, because it misses its metrics",
+        "regraft cannot tell whether db is healthy in eu, because regraft cannot see its metrics",
     );
 }
 

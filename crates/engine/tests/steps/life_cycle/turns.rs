@@ -33,7 +33,10 @@ fn queue(policy: &str) -> Services {
 #[test]
 fn waiting_repairs_are_proposed_and_then_pushed_one_by_one_with_the_worst_first() {
     let mut shop = queue("");
-    assert_contains(&shop.pages[0].1, "regraft pushes it by itself later");
+    assert_contains(
+        &shop.pages[0].1,
+        "regraft will push the repair by itself, but not yet",
+    );
     shop.settle("first");
     shop.await_phase("severe", Phase::Committed);
     assert!(shop.incident("severe").took_its_turn());

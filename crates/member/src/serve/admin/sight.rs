@@ -54,9 +54,9 @@ pub(super) async fn retire(
     let Some(lost) = all.iter().find(|lost| lost.key() == key) else {
         return Err(Refusal::not_found(
             format!(
-                "regraft has not lost the source `{key}` for {whom}, so there is nothing to retire"
+                "`{key}` is not a lost source of evidence for {whom}, so there is nothing to retire"
             ),
-            "run `regraft doctor`, which lists the lost sources",
+            "run `regraft doctor`, which lists the sources that regraft can no longer read",
         ));
     };
     let message = format!(

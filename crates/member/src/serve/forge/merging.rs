@@ -76,7 +76,7 @@ impl Merging {
                     base = Base::Moved;
                 }
                 format!(
-                    "its branch is behind {}, which takes only pull requests that are up to date",
+                    "its branch is behind {}, which accepts only pull requests that are up to date",
                     incident.branch
                 )
             }
@@ -86,7 +86,7 @@ impl Merging {
                     self.covered = Some((since, head));
                     return Ok(base);
                 }
-                "its branch has commits that the approval does not cover".to_owned()
+                "its branch has commits that are not part of the approved repair".to_owned()
             }
             Merge::AwaitsChecks(why) | Merge::Refused(why) => why,
         };

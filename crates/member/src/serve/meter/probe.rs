@@ -41,7 +41,7 @@ impl Meter {
         while heard_at() < Some(began) {
             if clock::now() > began.plus(within) {
                 return Err(format!(
-                    "no sender has pushed metrics to it for {} s",
+                    "the member has received no pushed metrics for {} s",
                     within.0
                 ));
             }

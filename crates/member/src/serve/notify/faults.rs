@@ -30,7 +30,7 @@ impl MemberFaults {
         let words = Words {
             headline: format!("A member of regraft needs attention: {subject}"),
             why: message.to_owned(),
-            next: "someone must look this message up under \"What pages a person\" in docs/run/troubleshooting.md."
+            next: "someone must follow the steps for this message under \"What pages a person\" in docs/run/troubleshooting.md."
                 .to_owned(),
             ..Words::default()
         };

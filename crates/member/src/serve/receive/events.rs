@@ -36,7 +36,7 @@ const REQUESTS_MAX: usize = 32;
 const REQUEST_BOUND: Duration = Duration::from_secs(10);
 /// Log lines about refused events. Falco ignores the answers, so only the log shows a wrong token.
 const WARNINGS: Quota = Quota::per_minute(NonZeroU32::new(6).expect("not zero"));
-const IGNORED: &str = "ignored: no Policy lists any of the alerts in this event, or their labels match no application or namespace of this cluster";
+const IGNORED: &str = "ignored: either no Policy lists any of the alerts in this event, or the alerts' labels match no application or namespace of this cluster";
 
 struct Route {
     sends: Sends,

@@ -48,7 +48,7 @@ fn open(mut body: Bytes, packing: Packing) -> Result<(Packing, Bytes), Refusal> 
     }
     if length != Some(body.len()) {
         return Err(Refusal::Foreign {
-            what: "a body that is not exactly one message".to_owned(),
+            what: "a body that is not exactly one gRPC message".to_owned(),
             instead: "one message in each call",
         });
     }

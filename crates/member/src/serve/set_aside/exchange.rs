@@ -25,7 +25,7 @@ pub(in crate::serve) async fn follow(member: Arc<Member>) {
 pub(in crate::serve) async fn exchange(member: &Member) {
     let _alone = member.set_aside.0.exchanging.lock().await;
     if let Err(error) = try_exchange(member).await {
-        tracing::debug!(%error, "cannot tell the other members what this one is reading");
+        tracing::debug!(%error, "cannot tell the other members which commit this member is reading, which helps them avoid a commit that crashes members");
     }
 }
 

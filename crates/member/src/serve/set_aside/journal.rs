@@ -72,6 +72,6 @@ fn write(path: &Path, value: &impl Serialize) -> io::Result<()> {
 /// A full disk has a page of its own, and this would repeat it for every read.
 fn log_failure(outcome: io::Result<()>) {
     if let Err(error) = outcome {
-        tracing::debug!(%error, "cannot record what this member is reading");
+        tracing::debug!(%error, "cannot record on disk which commit this member is reading, so regraft could not trace a crash to that commit");
     }
 }

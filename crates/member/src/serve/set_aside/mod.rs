@@ -98,7 +98,7 @@ impl SetAside {
         if let Some(first) = unfinished.first() {
             tracing::warn!(
                 count = unfinished.len(),
-                next = "no action is needed; regraft sets an input aside if that happens again",
+                next = "no action is needed; if members keep dying on the same files, regraft stops reading those files for a while",
                 "this member was killed while it read {first}"
             );
         }
@@ -141,7 +141,7 @@ impl SetAside {
         let is_new = state.logged.insert(input.clone(), retry_at) != Some(retry_at);
         drop(state);
         let consequence = match input.part {
-            Part::Configuration => "applies no change of this commit",
+            Part::Configuration => "applies none of this commit's changes",
             Part::Application(_) => "neither syncs nor repairs the application",
             Part::PullRequest(_) | Part::MergeQueue => "does not review it",
         };

@@ -125,7 +125,11 @@ async fn call(
     match admin::leader::hasten_fetch(&webhooks.member, &repository).await {
         Ok(()) => (StatusCode::ACCEPTED, "regraft is fetching the repository\n"),
         Err(error) => {
-            tracing::warn!(repository, error, "a webhook did not reach the leader");
+            tracing::warn!(
+                repository,
+                error,
+                "cannot forward a Git webhook to the leader; the next poll will see the push"
+            );
             let text = "the leader cannot be reached; the next poll will see the push\n";
             (StatusCode::SERVICE_UNAVAILABLE, text)
         }

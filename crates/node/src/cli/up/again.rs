@@ -18,7 +18,7 @@ pub(super) fn check(args: &UpArgs, folder: &Folder) -> Result<MemberConfig, Fail
         return Err(usage(
             "OtherConfiguration",
             format!("{} {difference}", file.display()),
-            "leave the argument out, edit that file, or set up another member with --dir DIR",
+            "leave out the argument that differs, edit that file, or set up another member with --dir DIR",
         ));
     }
     if let AdminAddress::Unix(socket) = &stored.admin

@@ -22,7 +22,7 @@ pub(super) fn find(
         (None, _) => {
             let message =
                 format!("no Cluster in `.regraft/` has the same name as the context `{context}`");
-            let question = format!("Cluster that the context `{context}` stands for ({list})");
+            let question = format!("Cluster to use for the context `{context}` ({list})");
             person.ask(&question, usage("NoCluster", message, &action))?
         }
     };

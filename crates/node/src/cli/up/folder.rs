@@ -66,7 +66,7 @@ impl Folder {
                     "{} contains data, but there is no regraft.yaml next to it",
                     data.display()
                 ),
-                "put that file back, or name another folder with --dir",
+                "restore regraft.yaml, or name another folder with --dir",
             ));
         }
         Ok(())

@@ -186,7 +186,7 @@ fn report(fleet: &Fleet, target: &Path, is_running: Option<bool>) -> String {
                 " The member of `regraft up` then reads its Applications from Git, and restarts no pod.\n"
             }
             Some(false) => {
-                " These Applications differ from those that `regraft up` runs, and will replace them.\n"
+                " The new Applications differ from the ones that `regraft up` deploys now, and will replace them.\n"
             }
             None => " Then deploy with `regraft up`.\n",
         }

@@ -171,8 +171,10 @@ fn place_in(text: &str, key: &str) -> Range<usize> {
 fn not_editable(key: &str) -> Failure {
     usage(
         "EditedByHand",
-        format!("a rewrite of `{key}` in regraft.yaml would lose your comments or your layout"),
-        format!("edit `{key}` there, and run `regraft up` alone"),
+        format!(
+            "regraft cannot update `{key}` in regraft.yaml without losing your comments or formatting"
+        ),
+        format!("edit `{key}` in regraft.yaml yourself, and run `regraft up` without arguments"),
     )
 }
 

@@ -31,7 +31,7 @@ fn check_tags(clusters: &[(&ClusterName, &MetricsSpec)]) -> Vec<Check> {
             Warning,
             ("metrics", name),
             format!(
-                "its Datadog tags also select the requests of {other}, so a failure there shows here, and no release here becomes Good"
+                "its Datadog tags also select the requests of {other}, so that cluster's failures appear in this one too, and regraft cannot rate any release in this cluster as Good"
             ),
             "make `kube_cluster_name` an additional primary tag in Datadog, and add it to `metrics.labels` of each Cluster",
         ))
@@ -48,7 +48,7 @@ pub(super) async fn unknown_hosts(member: &Member, cluster: &ClusterName) -> Opt
         Check::problem(
             Warning,
             ("metrics", cluster),
-            "ingress-nginx counts no request for a wildcard host or an unknown host, so regraft sees no traffic of a wildcard Ingress, and no 404 after a mistyped host",
+            "ingress-nginx leaves wildcard and unknown hosts out of its metrics, so regraft cannot see the traffic of a wildcard Ingress, or the 404s that a mistyped host causes",
             "start ingress-nginx with `--metrics-per-host=false`",
         )
     })

@@ -226,7 +226,7 @@ impl Reviewed {
                 clusters::dry_run(link, follower, &mut examined).await;
             }
             if candidate.pull.is_none() {
-                let skipped = "regraft asks no cluster about the merge queue";
+                let skipped = "regraft does not dry-run commits in the merge queue";
                 examined.review.unchecked.push(skipped.to_owned());
             }
             coverage = examined.coverage;

@@ -71,7 +71,7 @@ impl Deployed {
     pub(super) fn or_refuse(self, context: &Context) -> Result<Self, Failure> {
         if self.is_empty() {
             let message = format!(
-                "--git, --source and --mode without a URL are for applications of Flux or Argo CD, and the context `{}` has none",
+                "without a repository URL, --git, --source and --mode apply only to applications of Flux or Argo CD, and the context `{}` has none",
                 context.name
             );
             return Err(usage(
@@ -127,7 +127,7 @@ impl Deployed {
             let clusters =
                 Vec::from_iter(BTreeSet::from_iter(elsewhere).into_iter().take(HINTS_SHOWN));
             text += &format!(
-                "It leaves out {count} in other clusters, such as {}. Add those to `clusters` and `alongside.destinations` in regraft.yaml.\n",
+                "regraft will not watch {count} in other clusters, such as {}. Add those clusters to `clusters` and `alongside.destinations` in regraft.yaml.\n",
                 printable(&one_line(&clusters.join(", ")))
             );
         }
@@ -174,7 +174,10 @@ impl Deployed {
 
     pub(super) fn name_a_prefix(&self) -> String {
         match self.git_arguments(&[]).as_slice() {
-            [] => "run `regraft up` alone: no application follows a branch in Git".to_owned(),
+            [] => {
+                "run `regraft up` without arguments, because no application follows a branch in Git"
+                    .to_owned()
+            }
             arguments => format!("give {}", arguments.join(", or ")),
         }
     }
@@ -271,7 +274,7 @@ mod tests {
           NAME   KIND          NAMESPACE   REPOSITORY
           blog   Application   argocd      git@a.example:web/blog.git
           cart   Application   argocd      https://b.example/shop/cart.git
-        It leaves out 1 application in other clusters, such as west. Add those to `clusters` and `alongside.destinations` in regraft.yaml.
+        regraft will not watch 1 application in other clusters, such as west. Add those clusters to `clusters` and `alongside.destinations` in regraft.yaml.
         ");
     }
 

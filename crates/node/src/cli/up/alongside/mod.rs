@@ -264,7 +264,7 @@ fn next_step(args: &UpArgs, deployed: &Deployed, section: &Section<'_>) -> Strin
     match (mode, missing.as_slice()) {
         ("", []) => {}
         ("", _) => lines.push(
-            "It cannot read all repositories yet. To add the others, press Ctrl-C and run:"
+            "regraft can read only some of the repositories so far. To add the others, press Ctrl-C and run:"
                 .to_owned(),
         ),
         (_, []) if section.prefixes().is_empty() => {

@@ -167,7 +167,7 @@ fn search(sources: &Sources) -> Result<Vec<Deployable>, Failure> {
     let bases = base_folders(&files);
     if !bases.is_empty() {
         complain(&format!(
-            "Leaving out {}, which other folders build on. To deploy one of these, name it with --path.\n",
+            "Skipping {}, which other folders use as a base. To deploy one of these, name it with --path.\n",
             one_line(
                 &bases
                     .iter()
