@@ -305,8 +305,8 @@ fn nothing_to_import(args: &Options<'_>, copy: &Checkout<'_>, imported_before: u
         (
             format!("found no {first} or {second} in the YAML files of this working copy"),
             format!(
-                "if a chart, Terraform or a script creates the root {first} or {second}, save it here as `root.yaml` \
-                 (from `helm template` or `kubectl get -o yaml`), and import again"
+                "your top-level {first} or {second} may be created outside Git, for example by Terraform; if so, save its \
+                 manifest as `root.yaml` in the working copy (`kubectl get -o yaml` prints it), and import again"
             ),
         )
     };

@@ -54,7 +54,7 @@ pub(crate) fn operation(
         severity: Severity::Warning,
         reason: "UnknownReference".to_owned(),
         message,
-        action: "correct the name, or delete the operation".to_owned(),
+        action: "correct the name, or delete this Operation from its file".to_owned(),
     }));
     Some(operation)
 }

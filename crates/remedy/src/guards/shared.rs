@@ -126,7 +126,9 @@ fn known_readers(
         ReaderState::Healthy => propose(guard, describe("healthy with the current files")),
         ReaderState::LeftToPeople => propose(
             guard,
-            describe("not in auto mode, suspended, or not repaired automatically"),
+            describe(
+                "not repaired automatically, because of a suspension, the mode or the playbook",
+            ),
         ),
         ReaderState::FailsOtherwise => propose(
             guard,

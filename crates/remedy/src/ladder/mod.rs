@@ -296,7 +296,7 @@ pub(crate) const fn measure(issue: Issue) -> &'static str {
     match issue {
         Issue::HighMemoryUsage => "the used share of the memory limit",
         Issue::HighLatency => "the ratio of the latency to its usual value",
-        Issue::CpuThrottling => "the throttled share of the time",
+        Issue::CpuThrottling => "the share of the time in which the CPU is throttled",
         Issue::VolumeFull => "the used share of the volume",
         _ => "the severity, on a scale from 0 to 1,",
     }

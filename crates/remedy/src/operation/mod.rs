@@ -62,7 +62,7 @@ pub(crate) fn addition(case: &Case<'_>, operation: &Operation) -> Result<Edit, S
     let mut others = others.filter(|other| other.name != operation.name);
     if others.clone().count() >= Operation::MAX {
         let message = format!(
-            "Git has {} operations, and regraft allows no more; delete the files of those that have ended",
+            "`.regraft/operations/` holds {} operations, which is the limit; delete the files of those that `regraft get operations` lists as ended",
             Operation::MAX
         );
         return Err(Stop::escalate("TooManyOperations", message));

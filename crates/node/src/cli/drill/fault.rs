@@ -152,7 +152,7 @@ fn tool(args: &DrillArgs, ground: &Ground, prune: Prune) -> Result<Option<ChaosT
     Err(refused(
         "NoChaosTool",
         format!(
-            "{} needs {}, but {asked} cannot run this drill in all of the application's clusters",
+            "the drill {} needs {} in every cluster of the application, and at least one cluster lacks {asked}",
             args.kind,
             names.join(" or ")
         ),
