@@ -271,13 +271,15 @@ fn fit(
                     measure(rule.issue)
                 )
             }
-            None => format!("the signal has no severity, and the rule needs {threshold}"),
+            None => format!(
+                "the symptom has no measured value to compare with the rule's threshold of {threshold}"
+            ),
         });
     }
     let confidence = diagnosis.confidence_in(rule.action);
     if confidence < rule.confidence {
         return Err(format!(
-            "regraft is only {} sure that this treats the cause; the rule needs {}",
+            "regraft is only {} sure that this action fixes the cause; the rule needs {}",
             confidence.as_percent(),
             rule.confidence.as_percent()
         ));
@@ -294,7 +296,7 @@ pub(crate) const fn measure(issue: Issue) -> &'static str {
     match issue {
         Issue::HighMemoryUsage => "the used share of the memory limit",
         Issue::HighLatency => "the ratio of the latency to its usual value",
-        Issue::CpuThrottling => "the throttled share of the time",
+        Issue::CpuThrottling => "the share of the time in which the CPU is throttled",
         Issue::VolumeFull => "the used share of the volume",
         _ => "the severity, on a scale from 0 to 1,",
     }
