@@ -81,6 +81,9 @@ pub struct SightRecord {
     /// When the last blind spot of the metrics ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub back_at: Option<Timestamp>,
+    /// When regraft last verified a revision that replaced a verified one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verified_at: Option<Timestamp>,
     /// The newest period for which regraft has no request metrics, although their source is back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gap: Option<MetricsGap>,

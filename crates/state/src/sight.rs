@@ -17,8 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// People hear of a source that has been lost for this long. The restart of a Prometheus or of an API server takes less.
 pub const WARN_AFTER: Seconds = Seconds(180);
-/// It pages after this time. A failure that began as the source ended then reaches a person within ten minutes.
-pub const PAGE_AFTER: Seconds = Seconds(480);
+/// It pages after this time. A failure takes up to four minutes to confirm, either before the loss or after it, and must reach a
+/// person within ten.
+pub const PAGE_AFTER: Seconds = Seconds(300);
 /// Each target takes a retirement into its status at its next reconcile, so the record is needed only for a while.
 const RETIREMENT_KEPT_FOR: Seconds = Seconds(24 * 3600);
 /// Most applications that a message lists.
@@ -49,6 +50,9 @@ pub struct LostSource<'a> {
     pub targets: Vec<&'a TargetKey>,
     /// regraft pages for no application that it only observes.
     is_only_observed: bool,
+    /// Whether it hides the pods or the requests of an unverified release. The loss may then have cut the confirmation of a failure
+    /// short, which starts again after it.
+    hides_release: bool,
 }
 
 /// How much a lost source asks of people.
@@ -78,12 +82,17 @@ impl View {
                     spot,
                     targets: Vec::new(),
                     is_only_observed: true,
+                    hides_release: false,
                 });
                 if spot.since < source.spot.since {
                     source.spot = spot;
                 }
                 source.targets.push(key);
                 source.is_only_observed &= application.mode == Mode::Observe;
+                source.hides_release |= spot.source != EvidenceSource::Git
+                    && application.mode != Mode::Observe
+                    && status.verified.is_some()
+                    && status.verified != status.applied;
             }
         }
         lost.into_values().collect()
@@ -118,6 +127,8 @@ impl LostSource<'_> {
     pub fn urgency(&self, now: Timestamp) -> Urgency {
         if now < self.spot.since.plus(WARN_AFTER) {
             Urgency::Blip
+        } else if self.hides_release {
+            Urgency::Page
         } else if now < self.spot.since.plus(PAGE_AFTER) || self.is_only_observed {
             Urgency::Warning
         } else {

@@ -76,7 +76,11 @@ pub(super) fn verify_revision(
     status.verified_inputs = inputs;
     status.unsettled.unverified = unverified;
     verify_changes(target, status);
-    status.verified = Some(applied);
+    if status.verified.replace(applied).is_some()
+        && let Some(record) = &mut status.sight_record
+    {
+        record.verified_at = Some(target.now);
+    }
     None
 }
 

@@ -78,6 +78,12 @@ pub(super) fn withdraw_verdict(status: &mut TargetStatus) {
         }
         replaced.get_or_insert(unseen.replaced);
     }
+    let record = status.sight_record.as_mut();
+    let unseen = record.and_then(|record| record.verified_at.take_if(|at| *at > since));
+    // A repair is no suspect, so it has no changes. It keeps its files as verified, and only its gate waits again.
+    if replaced.is_some() || unseen.is_some() {
+        withdraw_release(status);
+    }
     let Some(replaced) = replaced else {
         return;
     };
@@ -88,9 +94,13 @@ pub(super) fn withdraw_verdict(status: &mut TargetStatus) {
             status.earlier.insert(name, earlier);
         }
     }
-    let withdrawn = status.verified.replace(replaced);
-    if let Some((release, withdrawn)) = status.release.as_mut().zip(withdrawn)
-        && release.tree == withdrawn.tree
+    status.verified = Some(replaced);
+}
+
+/// Makes the release of the verified revision pending again.
+fn withdraw_release(status: &mut TargetStatus) {
+    if let Some((release, verified)) = status.release.as_mut().zip(status.verified.as_ref())
+        && release.tree == verified.tree
         && release.result.is_verified()
     {
         (release.result, release.is_withdrawn) = (ReleaseVerdict::Pending, true);

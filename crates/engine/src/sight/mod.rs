@@ -158,7 +158,7 @@ impl SourceTracker {
                     out.queue.add_at(target.key, due);
                     return None;
                 }
-                Some(loss.into_blind_spot(source, now))
+                Some(loss.into_blind_spot(source, since))
             }
         }
     }

@@ -37,7 +37,7 @@ fn a_lost_source_is_one_warning_then_one_page_and_a_message_when_it_is_back() {
     world.pass(3 * MINUTE_MS);
     assert_eq!(chat.hear(&world), ["opened warning firing"]);
     assert_eq!(pager.hear(&world), [""; 0]);
-    world.pass(5 * MINUTE_MS);
+    world.pass(2 * MINUTE_MS);
     assert_eq!(chat.hear(&world), ["escalated critical firing"]);
     assert_eq!(pager.hear(&world), ["escalated critical firing"]);
     restore_git(&mut world);

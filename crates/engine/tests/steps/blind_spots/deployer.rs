@@ -121,6 +121,14 @@ fn a_deployer_whose_objects_are_never_listed_again_is_a_blind_spot() {
 }
 
 #[test]
+fn the_wait_for_a_slow_deployer_counts_towards_its_page() {
+    let mut flux = BesideFlux::new();
+    flux.connect();
+    flux.world.wait(330);
+    assert_eq!(pages(&flux.world), ["deployer/eu"]);
+}
+
+#[test]
 fn a_deployer_that_reports_no_status_any_more_is_a_blind_spot() {
     let (mut flux, mut object) = (BesideFlux::new(), kustomization());
     object["status"] = json!({});

@@ -113,6 +113,46 @@ fn a_verdict_that_came_after_the_last_sample_is_withdrawn_and_the_release_is_sti
     check_reverted_on_return(&mut shop);
 }
 
+/// The shop at the moment when regraft reverts a bad release.
+fn reverting() -> Storefront {
+    let mut shop = Storefront::open();
+    shop.commit("cart", manifest("cart", "bad"));
+    shop.seconds_until(|shop| !shop.git.requests.is_empty());
+    shop
+}
+
+#[test]
+fn a_verdict_on_a_revert_that_came_after_the_last_sample_is_withdrawn() {
+    let has_passed = |shop: &Storefront| verdict(shop, "cart").is_verified();
+    let took = reverting().seconds_until(has_passed);
+    let mut shop = reverting();
+    shop.pass(took - 30);
+    shop.metrics_fault = Some(MetricsFault::Stale);
+    shop.seconds_until(has_passed);
+    shop.pass(600);
+    let release = status(&shop, "cart").release.clone().unwrap();
+    assert_eq!((release.result, release.is_withdrawn), (Pending, true));
+    shop.metrics_fault = None;
+    shop.seconds_until(has_passed);
+}
+
+#[test]
+fn lost_metrics_page_after_three_minutes_if_they_hide_an_unverified_release() {
+    let shop = released_unseen(MetricsFault::Fails, "bad", 200);
+    assert_eq!(pages(&shop), ["metrics/eu"]);
+}
+
+#[test]
+fn lost_metrics_page_after_five_minutes_if_all_releases_are_verified() {
+    let mut shop = Storefront::open();
+    shop.pass(600);
+    shop.metrics_fault = Some(MetricsFault::Fails);
+    shop.pass(280);
+    assert_eq!(shop.pages, []);
+    shop.pass(40);
+    assert_eq!(pages(&shop), ["metrics/eu"]);
+}
+
 #[test]
 fn a_short_loss_of_the_metrics_pages_nobody_and_changes_no_status_at_rest() {
     let mut shop = Storefront::open();
@@ -127,7 +167,7 @@ fn a_short_loss_of_the_metrics_pages_nobody_and_changes_no_status_at_rest() {
 
 #[test]
 fn a_member_that_never_saw_the_metrics_knows_from_the_status_that_they_are_lost() {
-    let mut shop = released_unseen(MetricsFault::Fails, "bad", 120);
+    let mut shop = released_unseen(MetricsFault::Fails, "bad", 90);
     let since = status(&shop, "cart").blind_spots[0].since;
     shop.restart();
     shop.pass(900);
