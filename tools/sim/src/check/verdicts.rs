@@ -48,7 +48,16 @@ impl World {
     pub(super) fn check_verified_repair(&mut self, id: &IncidentId) {
         let incident = self.raft.view.incidents.get(id);
         let names = incident.into_iter().flat_map(|it| it.targets.keys());
-        let mut clusters = names.filter_map(|name| self.cluster_number(name));
+        let mut clusters: Vec<usize> = names.filter_map(|name| self.cluster_number(name)).collect();
+        // The verdict on a repair leaves a lost cluster out, and says so, if another one shows the repair.
+        let is_in_sight = |cluster: &usize| {
+            let blindness = self.blindness(None, *cluster);
+            blindness.is_none_or(|blindness| blindness.case.source != Source::Cluster)
+        };
+        if clusters.iter().any(is_in_sight) {
+            clusters.retain(is_in_sight);
+        }
+        let mut clusters = clusters.into_iter();
         if let Some(problem) = clusters.find_map(|cluster| self.outage_in_window(None, cluster)) {
             let message = format!("the repair of {id} is verified though {problem}");
             self.fail_promise(None, VERDICTS, message);

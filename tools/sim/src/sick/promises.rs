@@ -102,7 +102,7 @@ fn restlessness(world: &World) -> Option<String> {
 
 fn idleness(world: &World) -> Option<String> {
     let story = &world.sick.story;
-    // The targets of an open incident do not move to even the load.
+    // Targets do not move to even the load while a failure is being confirmed, or has an open incident.
     let since = story.cured_at?.max(story.busy_at);
     (world.now >= since + BACK_WITHIN_MS && !world.is_back_at_work())
         .then(|| format!("it has no target, or {:?}", world.raft.view.abilities))

@@ -32,7 +32,7 @@ pub(super) struct Story {
     /// The illness and its start. It stays here after the cure.
     pub(super) illness: Option<(Illness, i64)>,
     pub(super) cured_at: Option<i64>,
-    /// When an incident was last open.
+    /// When pods last failed, or an incident was last open.
     pub(super) busy_at: i64,
     holders: BTreeMap<TargetKey, MemberId>,
     /// How often targets, and the lead, have changed their member.
@@ -79,6 +79,7 @@ impl World {
 
     fn observe_story(&mut self) {
         let (now, view, file) = (self.now, &self.raft.view, self.released_file());
+        let has_failure = self.has_failure();
         let story = &mut self.sick.story;
         if story.bad.is_some() && story.bad != file {
             story.reverted_at.get_or_insert(now);
@@ -86,7 +87,7 @@ impl World {
         let mut clusters = self.clusters.iter();
         story.is_in_effect |= story.reverted_at.is_some()
             && clusters.all(|cluster| cluster.images_in(RELEASED) == [(Flavour::Good, true)]);
-        if view.incidents.values().any(Incident::is_open) {
+        if has_failure || view.incidents.values().any(Incident::is_open) {
             story.busy_at = now;
         }
         for assignment in view.assignments.values() {
