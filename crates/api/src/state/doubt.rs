@@ -75,6 +75,21 @@ pub(super) fn unconfirmed_recovery(
     Some((state, Reason::new(text, since)))
 }
 
+/// A pod that crashes in a loop is ready now and then, which makes its objects healthy before any incident has opened.
+pub(super) fn unconfirmed_failure(status: &TargetStatus) -> Option<(TargetState, Reason)> {
+    let is_green =
+        TargetState::of_objects(status.sync.state, status.health) == TargetState::Healthy;
+    if !is_green || status.well_since.is_some() {
+        return None;
+    }
+    let (workload, trouble) = status.troubles.first_key_value()?;
+    let text = format!("{workload} is ready now, but has failed a moment ago");
+    Some((
+        TargetState::Progressing,
+        Reason::new(quoted(&text), trouble.since),
+    ))
+}
+
 /// Progressing while the failure fades, and Unknown if nothing measures it any more. None once it is over.
 fn of_finding(
     view: &View,

@@ -156,7 +156,8 @@ impl<'a> TargetStates<'a> {
         if !doubts.is_empty() {
             return explained(TargetState::Unknown, doubts.into_iter().chain(details));
         }
-        match doubt::unconfirmed_recovery(view, incidents, status) {
+        let recovery = doubt::unconfirmed_recovery(view, incidents, status);
+        match recovery.or_else(|| doubt::unconfirmed_failure(status)) {
             Some((state, reason)) => explained(state, [reason].into_iter().chain(details)),
             None => explained(of_objects, own_reasons(status)),
         }

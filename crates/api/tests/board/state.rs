@@ -220,6 +220,16 @@ fn an_ended_incident_counts_while_its_failure_goes_on_unless_it_only_warns() {
     break_shop(&mut view, 1).health = Health::Healthy;
     check(&view, TargetState::Unknown, "shop-5");
     view.incidents.values_mut().next().unwrap().class = Class::Signal(SignalClass::Leak);
+    status_of_shop(&mut view).well_since = Some(Timestamp(2));
+    check(&view, TargetState::Healthy, "");
+}
+
+#[test]
+fn a_crashing_pod_that_is_ready_for_a_moment_is_not_healthy_before_its_incident() {
+    let mut view = fleet_with(None);
+    break_shop(&mut view, 1).health = Health::Healthy;
+    check(&view, TargetState::Progressing, "has failed a moment ago");
+    status_of_shop(&mut view).well_since = Some(Timestamp(2));
     check(&view, TargetState::Healthy, "");
 }
 
