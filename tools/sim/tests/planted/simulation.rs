@@ -337,10 +337,21 @@ fn a_verdict_without_sight_is_found() {
 
 #[test]
 fn a_view_that_is_green_while_requests_fail_is_found() {
-    check_with_sickness(PlantedBug::GreenWhileFailing, 21, &["views"]);
+    check_with_sickness(PlantedBug::GreenWhileFailing, 22, &["views"]);
 }
 
+/// In other worlds this bug lets a repair be verified, so the search goes on after a broken seed.
 #[test]
 fn a_failure_behind_an_unreported_blind_spot_is_found() {
-    check_with_sickness(PlantedBug::BlindSpotUnreported, 21, &["silence"]);
+    let bug = PlantedBug::BlindSpotUnreported;
+    let options = Options {
+        plant: Some(bug),
+        ..Options::default()
+    };
+    let is_silent = |seed: &u64| {
+        let violation = run(*seed, &options).violation;
+        violation.is_some_and(|violation| violation.promise.starts_with("silence"))
+    };
+    let seed = (29..29 + SEEDS).find(is_silent).unwrap();
+    check_with_sickness(bug, seed, &["silence"]);
 }

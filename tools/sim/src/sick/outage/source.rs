@@ -12,6 +12,8 @@ use regraft_model::source::Revision;
 
 /// Longer than any world.
 const FOR_GOOD_MS: i64 = 24 * 3_600_000;
+/// Counters go on counting, so the first rate after a shorter outage covers it.
+const RATE_WINDOW_MS: i64 = 180_000;
 /// Share in percent of the outages of one member that hit the member with the most to lose.
 const AIMED_SHARE: u32 = 75;
 
@@ -46,7 +48,9 @@ impl World {
             since: outage.begins_at?,
             until: outage.returned_at,
             has_history: match case.source {
-                Source::Metrics => outage.keeps_history,
+                Source::Metrics => {
+                    outage.keeps_history || outage.lasts_ms.is_some_and(|ms| ms <= RATE_WINDOW_MS)
+                }
                 Source::Cluster => false,
                 // Pods and requests were in sight meanwhile.
                 Source::Git | Source::Deployer | Source::Disk => true,
