@@ -27,13 +27,10 @@ pub(crate) fn of_pods(
             .iter()
             .filter(|it| it.name.bytes().chain(it.namespace.bytes()).all(is_letter))
     };
-    let prefix = |key: &ObjectKey| {
-        format!("{}-", key.name)
-            .chars()
-            .take(PREFIX_BYTES)
-            .collect::<String>()
-    };
-    let pods = format!("({}).*", named().map(prefix).collect::<Vec<_>>().join("|"));
+    let pods = format!(
+        "({}).*",
+        named().map(pod_prefix).collect::<Vec<_>>().join("|")
+    );
     let namespaces = named()
         .map(|it| it.namespace.as_str())
         .collect::<Vec<_>>()
@@ -68,6 +65,12 @@ pub(crate) fn of_pods(
         ));
     }
     queries
+}
+
+/// The start of the names of a workload's pods.
+pub(crate) fn pod_prefix(workload: &ObjectKey) -> String {
+    let start = format!("{}-", workload.name);
+    start.chars().take(PREFIX_BYTES).collect()
 }
 
 /// The questions about the volumes in some namespaces, and about the clocks of all nodes.

@@ -139,6 +139,9 @@ impl Prometheus {
     ) -> Result<Vec<Sample>, Error> {
         let queries = gauges::of_pods(&self.known_names(), &self.labels, workloads, range.window);
         let mut samples = self.samples(queries, range.end).await?;
+        // A query cannot select by labels with dots, so it also returns other pods.
+        let prefixes: Vec<String> = workloads.iter().map(gauges::pod_prefix).collect();
+        samples.retain(|sample| prefixes.iter().any(|start| sample.name.starts_with(start)));
         // The first query that measures a pod knows best.
         let mut seen = BTreeSet::new();
         samples.retain(|sample| {
