@@ -9,7 +9,8 @@ use regraft_model::deployer::NOT_BUILT;
 use regraft_model::packed::Packed;
 use regraft_model::version::{Version, VersionChange};
 use regraft_model::{
-    Application, ApplicationName, Object, ObjectKey, Revision, Severity, Timestamp, TreeId, history,
+    Application, ApplicationName, Object, ObjectKey, Revision, Severity, SourceTree, Timestamp,
+    TreeId, history,
 };
 use regraft_remedy::{PLAN_TRAILER, Revisions, dangers};
 use regraft_repo::Error;
@@ -140,13 +141,9 @@ impl Timelines {
             {
                 let objects =
                     Vec::from_iter(rendered.objects.into_iter().map(|found| found.object));
-                let running = objects
-                    .iter()
-                    .flat_map(|object| Version::public_in(object, &files));
                 let older = Release {
                     is_repair,
-                    running: running.collect(),
-                    ..Release::new(commit, &objects)
+                    ..Release::new(commit, &objects, &files)
                 };
                 self.add_older(timeline, older, (&objects, &newer));
                 newer = objects;
@@ -239,7 +236,11 @@ impl Timeline {
 }
 
 impl Release {
-    fn new(commit: CommitDocument, objects: &[Object]) -> Self {
+    fn new(commit: CommitDocument, objects: &[Object], files: &SourceTree) -> Self {
+        let versions = objects
+            .iter()
+            .map(|object| Version::public_in(object, files));
+        let running = versions.flatten().collect();
         let mut outline = Outline::default();
         outline.digests = regraft_render::digests_of(&Vec::from_iter(objects));
         let needed = objects
@@ -253,7 +254,7 @@ impl Release {
             outline,
             objects,
             changed: BTreeSet::new(),
-            running: BTreeSet::new(),
+            running,
             versions: Vec::new(),
             summary: String::new(),
             danger: None,
@@ -332,7 +333,7 @@ mod tests {
                 };
                 all.add_older(
                     &mut timeline,
-                    Release::new(commit, &objects),
+                    Release::new(commit, &objects, &SourceTree::default()),
                     (&objects, &newer),
                 );
                 newer = objects;
