@@ -127,7 +127,7 @@ fn known_readers(
         ReaderState::LeftToPeople => propose(
             guard,
             describe(
-                "not repaired automatically, because of a suspension, the mode or the playbook",
+                "suspended or restricted by the mode or the playbook, and so not repaired automatically",
             ),
         ),
         ReaderState::FailsOtherwise => propose(
