@@ -361,7 +361,7 @@ mod tests {
     #[test]
     fn the_verdict_finds_a_deleted_and_a_changed_record_of_a_real_member() {
         let dir = TestDir::new("load").unwrap();
-        let ports = [(); 2].map(|()| Port::reserve().unwrap());
+        let ports = [(); 3].map(|()| Port::reserve().unwrap());
         let (_member, store) = member(&dir, &ports);
         let mut load = Load::start(&store, "all").unwrap();
         let keys = wait::until("two records exist", PATIENCE, || {
@@ -382,7 +382,7 @@ mod tests {
         assert_eq!((damaged.phases[0].missing, damaged.phases[0].wrong), (1, 1));
     }
 
-    fn member(dir: &TestDir, ports: &[Port; 2]) -> (Member, Store) {
+    fn member(dir: &TestDir, ports: &[Port; 3]) -> (Member, Store) {
         let certificates: [&[&str]; 3] = [
             &["init", "--cluster", "load"],
             &["member", "1"],
@@ -394,10 +394,10 @@ mod tests {
             let made = certs.output().unwrap();
             assert!(made.status.success(), "{made:?}");
         }
-        let [raft, store] = ports.each_ref().map(Port::number);
+        let [raft, store, http] = ports.each_ref().map(Port::number);
         let config = json!({
             "member": {"id": 1}, "cluster": "load", "dataDir": "data",
-            "listen": {"raft": format!("127.0.0.1:{raft}"), "store": format!("127.0.0.1:{store}")},
+            "listen": {"raft": format!("127.0.0.1:{raft}"), "store": format!("127.0.0.1:{store}"), "http": format!("127.0.0.1:{http}")},
             "tls": {"ca": "ca.pem", "cert": "member-1.pem", "key": "member-1-key.pem"},
         });
         let options = MemberOptions {

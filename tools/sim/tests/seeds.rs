@@ -141,7 +141,7 @@ fn a_shared_base_is_reverted_without_a_broken_promise() {
 /// Few worlds get that far: another fault usually comes before the commit. If a change moves the worlds, choose another seed.
 #[test]
 fn a_callee_is_reverted_for_its_caller_without_a_broken_promise() {
-    let outcome = run(118, &Options::default());
+    let outcome = run(139, &Options::default());
     assert!(outcome.violation.is_none(), "{}", outcome.report());
     assert!(outcome.tally.callees_reverted > 0, "{:?}", outcome.tally);
 }

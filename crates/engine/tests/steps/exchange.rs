@@ -115,10 +115,14 @@ fn measure_with_late_rate(shop: &mut Shop, minutes: std::ops::Range<i64>) {
 fn a_metric_that_starts_late_is_shared_and_adopted_as_soon_as_it_has_enough_samples() {
     let mut staging = new();
     measure_with_late_rate(&mut staging, 0..210);
-    let shared = told(&staging).pop().unwrap();
+    let mut shared = told(&staging).pop().unwrap();
     assert!(shared.entries.contains_key("requests"), "{shared:?}");
 
     let mut production = new();
+    // Its clock starts anew, and the state refuses a version from the future.
+    for baseline in shared.entries.values_mut() {
+        baseline.version = production.now.unsigned_abs();
+    }
     tell(&mut production, &in_us(), shared);
     let mut bands = Vec::new();
     for minute in 0..40 {

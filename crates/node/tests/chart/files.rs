@@ -75,7 +75,13 @@ fn the_pod_mounts_every_path_that_its_files_and_arguments_name() {
             let holds = |mount: &Value| {
                 std::path::Path::new(path).starts_with(mount["mountPath"].as_str().unwrap())
             };
-            assert!(mounts.iter().any(holds), "{values}: {path}");
+            let is_mounted_by_kubelet = path
+                .starts_with("/var/run/secrets/kubernetes.io/serviceaccount/")
+                && release.pod()["spec"]["automountServiceAccountToken"] == true;
+            assert!(
+                is_mounted_by_kubelet || mounts.iter().any(holds),
+                "{values}: {path}"
+            );
         }
     }
 }

@@ -8,6 +8,32 @@ use regraft_model::incident::Incident;
 use regraft_model::version::BadVersion;
 use regraft_state::record::{Assignment, Configuration, Head, Veto};
 use regraft_state::table::prefix;
+use serde_json::Value;
+
+/// Removes the parts of an answer that the member did not store.
+pub(super) fn keep_stored(answer: &mut Value) {
+    match answer {
+        Value::Array(items) => items.iter_mut().for_each(keep_stored),
+        Value::Object(fields) => {
+            // These need the cluster, which is gone.
+            fields.remove("coverage");
+            if fields.get("unresolved").is_some_and(|it| it == "failing") {
+                fields.remove("unresolved");
+                fields.remove("situation");
+            }
+            // The member words these from stored figures and from Git.
+            if fields.contains_key("figures") && fields.contains_key("verdict") {
+                fields.remove("message");
+                fields.remove("rows");
+            }
+            if fields.contains_key("arrivals") {
+                fields.remove("summary");
+            }
+            fields.values_mut().for_each(keep_stored);
+        }
+        _ => {}
+    }
+}
 
 #[test]
 fn the_data_of_the_fourth_release_opens_whole_and_its_decisions_can_be_replayed() {

@@ -47,6 +47,7 @@ type Answers = BTreeMap<String, Value>;
 
 /// What it left, with a member of today on it.
 struct Released {
+    answers: Answers,
     single: Single,
     store: Port,
     _raft: Port,
@@ -63,6 +64,10 @@ impl Released {
         };
         let member = Member::start(folder.path(), &options).unwrap();
         let [raft, http, store] = ports;
+        let mut answers = answers(folder.path());
+        if release == FOURTH {
+            answers.values_mut().for_each(history::keep_stored);
+        }
         let mut single = Single {
             folder,
             member,
@@ -70,6 +75,7 @@ impl Released {
         };
         single.wait_ready();
         Self {
+            answers,
             single,
             store,
             _raft: raft,
@@ -89,7 +95,7 @@ impl Released {
         })
         .unwrap();
         let mut differences = Vec::new();
-        for (question, before) in &answers(self.single.folder.path()) {
+        for (question, before) in &self.answers {
             let now = match question.as_str() {
                 "records" => self.records(),
                 "baselines" => self.baselines(),
