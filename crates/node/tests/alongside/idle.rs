@@ -61,7 +61,10 @@ fn a_failed_build_names_its_cause_and_hides_no_crash(team: &Team<'_>) {
     team.client
         .merge("ConfigMap", "argocd-cm", &options)
         .unwrap();
-    let chart = json!({"name": team.name, "repo": team.publish_charts(), "version": GOOD, "releaseName": team.name});
+    let chart = json!({"name": team.name, "repo": team.publish_charts(), "version": GOOD, "releaseName": team.name,
+        "valuesFile": "values.yaml"});
+    // kustomize needs a file of values, and this chart has none.
+    team.write_yaml("app/values.yaml", &json!({"unused": true}));
     team.write_yaml(file, &json!({"helmCharts": [chart]}));
     team.install_folder("app");
     team.expect_verified();

@@ -7,7 +7,7 @@ use regraft_testbed::{
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The default of `pollInterval`.
@@ -29,6 +29,7 @@ pub(super) enum Illness {
 
 pub(super) struct Trio {
     pub(super) regraft: Installation,
+    certificates: PathBuf,
     git: GitServer,
     person: WorkClone,
     inbox: Inbox,
@@ -90,6 +91,7 @@ impl Trio {
         });
         Self {
             regraft: regraft.unwrap(),
+            certificates: home.join("certs"),
             person: git.work_clone(&Author::named("alice")).unwrap(),
             git,
             inbox,
@@ -108,11 +110,19 @@ impl Trio {
     }
 
     pub(super) fn make_leader(&mut self, id: u64) {
+        let folder = self.certificates.to_str().unwrap();
+        let make = [
+            "certs", "client", "root", "--role", "admin", "--dir", folder,
+        ];
+        self.regraft.regraft(&make).unwrap();
+        let [cert, key] = ["", "-key"].map(|end| format!("{folder}/client-root{end}.pem"));
+        let member = id.to_string();
+        let lead = ["members", "lead", &member, "--cert", &cert, "--key", &key];
         let led = self.regraft.wait_for("it leads", APPLY_BOUND, |regraft| {
             if regraft.leader().ok() == Some(id) {
                 return Ok(());
             }
-            let answer = regraft.regraft(&["members", "lead", &id.to_string()]);
+            let answer = regraft.regraft(&lead);
             Err(format!("{answer:?}"))
         });
         led.unwrap();
