@@ -133,7 +133,10 @@ impl Trio {
         self.person.replace(POLICY, QUICK, "spec: {}").unwrap();
         let head = self.person.publish("Use the default times").unwrap();
         self.regraft.announce_push(leader).unwrap();
-        self.wait_applied(&head);
+        // The commit changes no manifest, so the target keeps its revision.
+        self.wait_target("the Policy is read", SETTLE_BOUND, |it| {
+            it["head"] == head.as_str() && it["sync"] == "Synced"
+        });
     }
 
     /// Commits an image that crashes. No webhook announces it.
