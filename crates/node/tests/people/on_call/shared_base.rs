@@ -34,11 +34,14 @@ pub(super) fn a_rollback_that_changes_another_teams_application_waits_for_that_t
     assert_has(
         &asked.printed,
         &[
-            "Application kiosk changes too:",
+            "Deployment.apps shop/web",
+            "Application kiosk changes too",
             "boundary tills is critical",
             "an operator of kiosk must approve it",
         ],
     );
+    let rendered_of_kiosk = "Deployment.apps kiosk/web";
+    assert!(!asked.printed.contains(rendered_of_kiosk), "{asked:?}");
     let proposal = only_incident(stage, "kim");
     let id = proposal["id"].as_str().unwrap();
     let hash = proposal["plan"]["diffHash"].as_str().unwrap();
