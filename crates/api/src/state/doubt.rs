@@ -75,6 +75,16 @@ pub(super) fn unconfirmed_recovery(
     Some((state, Reason::new(text, since)))
 }
 
+/// After a blind spot, a failure needs several readings to show. A release that was hidden is not healthy until it is verified.
+pub(super) fn unjudged_release(status: &TargetStatus) -> Option<(TargetState, Reason)> {
+    let back_at = status.sight_record.as_ref()?.back_at?;
+    let is_green =
+        TargetState::of_objects(status.sync.state, status.health) == TargetState::Healthy;
+    let was_hidden = status.applied.as_ref()?.at <= back_at && status.verified != status.applied;
+    let text = "the metrics are back, and regraft is still verifying the release that they hid";
+    (is_green && was_hidden).then(|| (TargetState::Progressing, Reason::new(quoted(text), back_at)))
+}
+
 /// A pod that crashes in a loop is ready now and then, which makes its objects healthy before any incident has opened.
 pub(super) fn unconfirmed_failure(status: &TargetStatus) -> Option<(TargetState, Reason)> {
     let is_green =

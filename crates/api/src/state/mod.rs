@@ -157,7 +157,10 @@ impl<'a> TargetStates<'a> {
             return explained(TargetState::Unknown, doubts.into_iter().chain(details));
         }
         let recovery = doubt::unconfirmed_recovery(view, incidents, status);
-        match recovery.or_else(|| doubt::unconfirmed_failure(status)) {
+        let doubt = recovery
+            .or_else(|| doubt::unconfirmed_failure(status))
+            .or_else(|| doubt::unjudged_release(status));
+        match doubt {
             Some((state, reason)) => explained(state, [reason].into_iter().chain(details)),
             None => explained(of_objects, own_reasons(status)),
         }

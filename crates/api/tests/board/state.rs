@@ -225,6 +225,22 @@ fn an_ended_incident_counts_while_its_failure_goes_on_unless_it_only_warns() {
 }
 
 #[test]
+fn a_release_that_lost_metrics_hid_is_not_healthy_until_it_is_verified() {
+    let mut view = fleet_with(None);
+    let status = status_of_shop(&mut view);
+    status.sight_record.get_or_insert_default().back_at = Some(Timestamp(5));
+    status.applied = Some(regraft_model::finding::AppliedInputs {
+        revision: "2".into(),
+        tree: "2".into(),
+        at: Timestamp(4),
+    });
+    check(&view, TargetState::Progressing, "still verifying");
+    let status = status_of_shop(&mut view);
+    status.verified.clone_from(&status.applied);
+    check(&view, TargetState::Healthy, "");
+}
+
+#[test]
 fn a_crashing_pod_that_is_ready_for_a_moment_is_not_healthy_before_its_incident() {
     let mut view = fleet_with(None);
     break_shop(&mut view, 1).health = Health::Healthy;
