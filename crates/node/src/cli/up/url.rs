@@ -68,7 +68,7 @@ pub(super) fn is_remote(remote: &str, top: &Path, url: &str) -> bool {
 fn origin_of(top: &Path, origin: &Origin) -> Result<Address, Failure> {
     let refusal = |top: &Path| {
         let message = format!(
-            "{} is a working copy, and regraft needs a repository that accepts pushes, even in observe mode",
+            "{} is a working copy, and regraft follows only a repository on a server, or a bare one",
             top.display()
         );
         let bare = for_shell(&top.with_added_extension("git"));
@@ -156,7 +156,7 @@ mod tests {
     fn a_working_copy_without_a_remote_is_refused() {
         let failure = origin_of(Path::new("/srv/fleet"), &Origin::default()).unwrap_err();
         insta::assert_snapshot!(failure.to_string(), @r"
-        error: WorkingCopy: /srv/fleet is a working copy, and regraft needs a repository that accepts pushes, even in observe mode
+        error: WorkingCopy: /srv/fleet is a working copy, and regraft follows only a repository on a server, or a bare one
           next: name a repository that you push to; `git clone --bare /srv/fleet /srv/fleet.git` makes one
         ");
     }
