@@ -231,7 +231,7 @@ fn a_release_that_lost_metrics_hid_is_not_healthy_until_it_is_verified() {
     status.sight_record.get_or_insert_default().back_at = Some(Timestamp(5));
     status.applied = Some(regraft_model::finding::AppliedInputs {
         revision: "2".into(),
-        tree: "2".into(),
+        tree: regraft_model::TreeId("2".to_owned()),
         at: Timestamp(4),
     });
     check(&view, TargetState::Progressing, "still verifying");
