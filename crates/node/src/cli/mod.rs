@@ -25,6 +25,8 @@ mod deployer;
 mod describe;
 mod doctor;
 mod drill;
+#[cfg(test)]
+mod fixtures;
 mod forge;
 mod gate;
 mod get;

@@ -288,7 +288,7 @@ fn ambiguous(message: String, action: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::tests::application;
+    use crate::cli::fixtures::application;
 
     fn targets(names: &[(&str, &str)]) -> Vec<ApplicationDocument> {
         let target = |&(name, cluster): &(&str, &str)| ApplicationDocument {

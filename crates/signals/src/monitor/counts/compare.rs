@@ -3,12 +3,12 @@
 //! The test is a generalised likelihood ratio over all moments. Its threshold grows with their number, so it may be read after
 //! every scrape.
 
+use super::points::{BASELINE_S, Bad, MIN_LOST, Point, Sum, baseline, earlier, newest, thirds};
 use crate::monitor::users::{Doubtful, ExpectedProbes, share_of_users};
 use libm::log;
 use regraft_model::figures::percent;
 use regraft_model::impact::{Impact, ImpactStage};
-use regraft_model::measure::{COUNTER_MEMORY, Count, Counted, LONGEST_SCRAPE, STEPS_AN_INTERVAL};
-use regraft_model::probes::Requester;
+use regraft_model::measure::{LONGEST_SCRAPE, STEPS_AN_INTERVAL};
 use regraft_model::{Seconds, Timestamp};
 use std::mem::discriminant;
 use std::ops::Range;
@@ -24,9 +24,6 @@ const REROUTED_WITHIN: Seconds = Seconds(20);
 /// The least decline: so many answers, and this share of all beyond the usual one.
 const MIN_ANSWERS: f64 = 5.0;
 const MIN_SHARE: f64 = 0.005;
-/// The baseline is at most so long, and at least so long.
-const BASELINE_S: f64 = 600.0;
-const MIN_BASELINE_S: f64 = 30.0;
 /// Failures have ended after this time without them.
 const QUIET_S: f64 = 60.0;
 /// Three bursts that begin within this time of each other are one failure.
@@ -37,35 +34,10 @@ const RECENT_S: f64 = 120.0;
 const MAX_EPISODES: usize = 4;
 /// Traffic changes by about this share within minutes, beyond chance.
 const DRIFT: f64 = 0.08;
-/// Traffic is lost if less than this share is left, of at least so many expected requests.
+/// Traffic is lost if less than this share is left, of at least [`MIN_LOST`] expected requests.
 const LEFT: f64 = 0.1;
-const MIN_LOST: f64 = 25.0;
 /// A queue has grown if it is longer by this than twice its usual peak.
 const MIN_BACKLOG: f64 = 10.0;
-
-/// The increases up to one scrape.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Point {
-    /// The scrape came within `step_s` before this.
-    pub(super) at: Timestamp,
-    step_s: f32,
-    /// The time since the previous scrape.
-    span_s: f32,
-    succeeded: f32,
-    rejected: f32,
-    redirected: f32,
-    failed: f32,
-    unrouted: f32,
-    /// Those of the rejected and unrouted ones that a crawler seldom gets.
-    refused: f32,
-    waiting: f32,
-    /// Those of the successes and redirects that may be probes.
-    doubtful: Doubtful,
-    /// Those of the rejections and failures whose path shows them to be probes.
-    bad_probes: f32,
-    /// No scrape came, because the proxy is gone.
-    is_unseen: bool,
-}
 
 /// A change for the worse that goes on.
 #[derive(Clone, Debug)]
@@ -115,16 +87,6 @@ impl Shape {
             _ => discriminant(&self) == discriminant(&other),
         }
     }
-}
-
-/// Picks the bad answers of a point.
-type Bad = fn(&Point) -> f32;
-
-#[derive(Clone, Copy, Default)]
-struct Sum {
-    good: f64,
-    bad: f64,
-    seconds: f64,
 }
 
 /// Points with a higher share of bad answers than their baseline.
@@ -571,147 +533,4 @@ impl<'a> Rise<'a> {
             ),
         }
     }
-}
-
-impl Point {
-    pub(super) fn empty(at: Timestamp, step: Seconds) -> Self {
-        let step_s = step.0 as f32;
-        Self {
-            at,
-            step_s,
-            ..Self::default()
-        }
-    }
-
-    pub(super) fn unseen(at: Timestamp, step: Seconds) -> Self {
-        Self {
-            is_unseen: true,
-            ..Self::empty(at, step)
-        }
-    }
-
-    pub(super) fn add(&mut self, counted: &Counted, value: f64) {
-        let (count, value) = (counted.count, value.max(0.0) as f32);
-        if matches!(count, Count::Refused | Count::Blocked) {
-            self.refused += value;
-        }
-        match (count, counted.requester) {
-            (Count::Succeeded, requester) => self.doubtful.add(requester, value),
-            (Count::Redirected, requester) => self.doubtful.add_redirects(requester, value),
-            (_, Requester::Probe) => self.bad_probes += value,
-            _ => {}
-        }
-        *match count {
-            Count::Succeeded => &mut self.succeeded,
-            Count::Rejected | Count::Refused => &mut self.rejected,
-            Count::Redirected => &mut self.redirected,
-            Count::Failed => &mut self.failed,
-            Count::Unrouted | Count::Blocked => &mut self.unrouted,
-            Count::Waiting => &mut self.waiting,
-        } += value;
-    }
-
-    /// The first scrape after a long gap holds a counter's whole life, so it counts nothing. If only one pod was away, the size
-    /// shows that.
-    pub(super) fn following(self, earlier: &[Self]) -> Self {
-        let [own, usual] = [&[self][..], newest(earlier, BASELINE_S)]
-            .map(|points| Sum::of(points, |point| point.failed + point.rejected));
-        let is_spike = own.good + own.bad > 2.0 * (usual.good + usual.bad) + MIN_LOST
-            && usual.seconds >= BASELINE_S / 2.0;
-        let previous = earlier
-            .last()
-            .filter(|previous| !is_spike || previous.span_s == 0.0);
-        let Self {
-            at,
-            step_s,
-            waiting,
-            ..
-        } = self;
-        match previous.filter(|previous| at <= previous.at.plus(COUNTER_MEMORY)) {
-            Some(previous) => Self {
-                span_s: at.millis_since(previous.at) as f32 / 1000.0,
-                ..self
-            },
-            None => Self {
-                at,
-                step_s,
-                waiting,
-                ..Self::default()
-            },
-        }
-    }
-
-    pub(super) fn has_successes(&self) -> bool {
-        self.succeeded > 0.0
-    }
-
-    fn turned_away(self) -> f32 {
-        self.rejected + self.redirected + self.unrouted
-    }
-
-    fn began(self) -> Timestamp {
-        earlier(self.at, f64::from(self.span_s + self.step_s))
-    }
-}
-
-impl Sum {
-    fn of(points: &[Point], bad: Bad) -> Self {
-        points
-            .iter()
-            .fold(Self::default(), |sum, point| sum.plus(point, bad))
-    }
-
-    fn plus(self, point: &Point, bad: Bad) -> Self {
-        Self {
-            good: self.good + f64::from(point.succeeded),
-            bad: self.bad + f64::from(bad(point)),
-            seconds: self.seconds + f64::from(point.span_s),
-        }
-    }
-
-    fn minus(self, part: Self) -> Self {
-        Self {
-            good: self.good - part.good,
-            bad: self.bad - part.bad,
-            seconds: self.seconds - part.seconds,
-        }
-    }
-
-    fn share(self) -> f64 {
-        self.bad / (self.bad + self.good).max(1.0)
-    }
-
-    fn good_rate(self) -> f64 {
-        self.good / self.seconds.max(1.0)
-    }
-
-    /// The evidence, in nats, that its share of bad answers is higher than that of another sum.
-    fn exceeds(self, other: Self) -> f64 {
-        let term = |count: f64| if count > 0.0 { count * log(count) } else { 0.0 };
-        let likelihood = |good: f64, bad: f64| term(good) + term(bad) - term(good + bad);
-        if self.share() <= other.share() {
-            return 0.0;
-        }
-        likelihood(self.good, self.bad) + likelihood(other.good, other.bad)
-            - likelihood(self.good + other.good, self.bad + other.bad)
-    }
-}
-
-fn baseline(before: &[Point]) -> Option<&[Point]> {
-    Some(newest(before, BASELINE_S))
-        .filter(|points| Sum::of(points, |_| 0.0).seconds >= MIN_BASELINE_S)
-}
-
-fn newest(points: &[Point], seconds: f64) -> &[Point] {
-    let from = points.last().map(|last| earlier(last.at, seconds));
-    &points[points.partition_point(|point| Some(point.at) <= from)..]
-}
-
-fn thirds(points: &[Point]) -> impl Iterator<Item = &[Point]> {
-    let all = (0..3).map(|third| &points[third * points.len() / 3..(third + 1) * points.len() / 3]);
-    all.filter(|third| !third.is_empty())
-}
-
-fn earlier(at: Timestamp, seconds: f64) -> Timestamp {
-    Timestamp(at.0.saturating_sub((seconds * 1000.0) as i64))
 }

@@ -9,12 +9,14 @@
 //! Guarantees: the restart of a release is never confirmed. An impact keeps its baseline until it ends, for at most a day.
 
 mod compare;
+mod points;
 #[cfg(test)]
 mod tests;
 
 use super::rows::{by_workload, split_hash};
 use super::users::ExpectedProbes;
-use compare::{Decline, Point, Shape};
+use compare::{Decline, Shape};
+use points::Point;
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
 use regraft_model::measure::{Count, Counted, Counts, Series};
 use regraft_model::{ObjectKey, Seconds, Timestamp};

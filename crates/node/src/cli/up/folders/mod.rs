@@ -317,7 +317,7 @@ pub(super) fn shown(path: &str) -> &str {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::cli::tests::folder_of;
+    use crate::cli::fixtures::folder_of;
 
     pub(in crate::cli::up) fn service(metadata: &str) -> String {
         format!("apiVersion: v1\nkind: Service\nmetadata: {{{metadata}}}\n")
