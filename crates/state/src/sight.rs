@@ -9,9 +9,12 @@ use crate::machine::Halt;
 use crate::table::prefix;
 use crate::transaction::Transaction;
 use crate::view::View;
+use regraft_model::finding::TargetStatus;
 use regraft_model::sight::{BlindSpot, EvidenceSource};
 use regraft_model::text::counted;
-use regraft_model::{ApplicationName, Mode, RepositoryName, Seconds, TargetKey, Timestamp};
+use regraft_model::{
+    ApplicationName, Mode, ObjectKey, RepositoryName, Seconds, TargetKey, Timestamp,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,10 +51,11 @@ pub struct LostSource<'a> {
     pub spot: &'a BlindSpot,
     /// The targets that depend on it.
     pub targets: Vec<&'a TargetKey>,
-    /// regraft pages for no application that it only observes.
-    is_only_observed: bool,
+    /// Whether any of its targets is worth a page. regraft pages for no application that it only observes, and not twice for one
+    /// outage.
+    may_page: bool,
     /// Whether it hides the pods or the requests of an unverified release. The loss may then have cut the confirmation of a failure
-    /// short, which starts again after it.
+    /// short, which starts again after so long a break.
     hides_release: bool,
 }
 
@@ -81,21 +85,38 @@ impl View {
                     place,
                     spot,
                     targets: Vec::new(),
-                    is_only_observed: true,
+                    may_page: false,
                     hides_release: false,
                 });
                 if spot.since < source.spot.since {
                     source.spot = spot;
                 }
                 source.targets.push(key);
-                source.is_only_observed &= application.mode == Mode::Observe;
-                source.hides_release |= spot.source != EvidenceSource::Git
-                    && application.mode != Mode::Observe
+                let may_page = application.mode != Mode::Observe
+                    && !self.is_part_of_paged_outage(status, spot);
+                source.may_page |= may_page;
+                source.hides_release |= may_page
+                    && spot.source != EvidenceSource::Git
                     && status.verified.is_some()
                     && status.verified != status.applied;
             }
         }
         lost.into_values().collect()
+    }
+
+    /// Whether only workloads have lost their metrics for which an open incident has paged. A broken program often stops
+    /// exporting them. If they stay lost after the incident, that is news.
+    fn is_part_of_paged_outage(&self, status: &TargetStatus, spot: &BlindSpot) -> bool {
+        let incidents = self.incidents.values();
+        let paged = incidents.filter(|it| it.is_open() && it.has_paged_since(it.opened_at));
+        let findings = paged.filter_map(|incident| incident.targets.get(&status.key.cluster));
+        let is_failing = |workload: &ObjectKey| {
+            let mut findings = findings.clone().flatten();
+            findings.any(|it| it.failing() == workload || it.symptom.workload == *workload)
+        };
+        spot.source == EvidenceSource::Metrics
+            && !spot.workloads.is_empty()
+            && spot.workloads.iter().all(is_failing)
     }
 
     /// Whether an operator has retired the source of a blind spot for an application.
@@ -129,7 +150,7 @@ impl LostSource<'_> {
             Urgency::Blip
         } else if self.hides_release {
             Urgency::Page
-        } else if now < self.spot.since.plus(PAGE_AFTER) || self.is_only_observed {
+        } else if now < self.spot.since.plus(PAGE_AFTER) || !self.may_page {
             Urgency::Warning
         } else {
             Urgency::Page

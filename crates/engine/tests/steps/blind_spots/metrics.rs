@@ -242,3 +242,21 @@ fn a_service_that_loses_its_own_metrics_is_seen_as_long_as_a_caller_is_measured(
     assert_eq!(verdict(&shop, "frontend"), Pending);
     assert_eq!(blind_spots(&shop, "api"), []);
 }
+
+#[test]
+fn a_service_whose_outage_has_paged_does_not_page_again_for_its_lost_series() {
+    let mut shop = Storefront::running("propose", "1");
+    shop.commit("frontend", manifest("frontend", "bad"));
+    shop.seconds_until(|shop| !shop.git.proposals().is_empty());
+    shop.unscraped.push("frontend");
+    shop.pass(600);
+    assert_eq!(
+        blind_spots(&shop, "frontend"),
+        [(Metrics, SourceFault::Empty)]
+    );
+    assert!(!pages(&shop).contains(&"metrics/eu"), "{:?}", shop.pages);
+
+    shop.metrics_fault = Some(MetricsFault::Fails);
+    shop.pass(600);
+    assert!(pages(&shop).contains(&"metrics/eu"));
+}
