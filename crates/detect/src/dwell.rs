@@ -1,11 +1,11 @@
 //! Since when a symptom holds, and whether that is long enough.
 //!
 //! Expected flow: for every workload of a connected cluster, [`Dwell::observe_release`] on each change and at
-//! [`Dwell::next_deadline`]; [`Dwell::interrupt`] when the cluster is lost; [`Dwell::forget`] when a workload is gone,
-//! [`Dwell::keep_only`] when other workloads are wanted.
+//! [`Dwell::next_deadline`]; [`Dwell::interrupt`] when the cluster is lost, and [`Dwell::resume`] if it is back soon;
+//! [`Dwell::forget`] when a workload is gone, [`Dwell::keep_only`] when other workloads are wanted.
 //!
-//! Guarantees: nothing is confirmed before it was seen at two moments at least `confirm_for` apart, without a break in
-//! between ([`CRASH_LOOP_GRACE`] is no break of a crash loop) and on the same template. While the failing template
+//! Guarantees: nothing is confirmed before it was seen for `confirm_for` on the same template, and never seen to end in
+//! between ([`CRASH_LOOP_GRACE`] is no end of a crash loop). The time without sight does not count. While the failing template
 //! is unknown, nothing is confirmed and no timer restarts. A clock that goes back only delays. A confirmed symptom stays
 //! confirmed while it holds.
 //!
@@ -13,6 +13,7 @@
 
 use crate::symptom::shows_past_crash;
 use crate::{CRASH_LOOP_GRACE, Release, WorkloadView};
+use regraft_model::sight::SeenFailure;
 use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp};
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 pub struct Held {
     /// The latest observation.
     pub symptom: Symptom,
-    /// Since when, without a break.
+    /// Since when it holds.
     pub since: Timestamp,
     /// Whether that is long enough.
     pub confirmation: Confirmation,
@@ -40,6 +41,8 @@ pub enum Confirmation {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Dwell {
     entries: BTreeMap<(ObjectKey, FailureClass), Entry>,
+    /// The failures from before an interruption that no observation has shown again yet, with the time when sight returned.
+    resumed: Vec<(SeenFailure, Timestamp)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +51,8 @@ struct Entry {
     /// The last known failing template.
     template: Option<ObjectKey>,
     since: Timestamp,
+    /// `since`, moved forward by the time without sight.
+    counts_from: Timestamp,
     last_seen: Timestamp,
     /// Since when it is not seen, while that may only be a pause.
     missing_since: Option<Timestamp>,
@@ -100,12 +105,30 @@ impl Dwell {
                     entry.see(symptom, now, confirm_for);
                 }
                 _ => {
-                    self.entries
-                        .insert(key, Entry::new(symptom, now, confirm_for));
+                    let mut entry = Entry::new(&symptom, now);
+                    if let Some(earlier) = self.take_resumed(&symptom, now) {
+                        entry.counts_from = Timestamp(now.0 - earlier.seen_for.as_millis());
+                        entry.since = earlier.since.min(entry.counts_from);
+                    }
+                    entry.see(symptom, now, confirm_for);
+                    self.entries.insert(key, entry);
                 }
             }
         }
+        self.resumed.retain(|(failure, back_at)| {
+            failure.workload != *workload || is_pause(failure.class, *back_at, now)
+        });
         self.held(workload)
+    }
+
+    /// The failure from before the interruption that a symptom continues.
+    fn take_resumed(&mut self, symptom: &Symptom, now: Timestamp) -> Option<SeenFailure> {
+        let index = self.resumed.iter().position(|(failure, back_at)| {
+            (&failure.workload, failure.class) == (&symptom.workload, symptom.class)
+                && symptom.newest_template.as_ref() == Some(&failure.template)
+                && now < back_at.plus(CRASH_LOOP_GRACE)
+        })?;
+        Some(self.resumed.swap_remove(index).0)
     }
 
     /// The symptoms of a workload at its last observation.
@@ -129,32 +152,62 @@ impl Dwell {
 
     /// Forgets a workload that is gone.
     pub fn forget(&mut self, workload: &ObjectKey) {
-        self.entries.retain(|(key, _), _| key != workload);
+        self.keep_only(|key| key != workload);
     }
 
     /// Forgets all workloads but the wanted ones, because the others are never observed again.
     pub fn keep_only(&mut self, is_wanted: impl Fn(&ObjectKey) -> bool) {
         self.entries.retain(|(key, _), _| is_wanted(key));
+        self.resumed
+            .retain(|(failure, _)| is_wanted(&failure.workload));
     }
 
     /// The cluster cannot be seen any more: everything starts again (I7).
     pub fn interrupt(&mut self) {
-        self.entries.clear();
+        *self = Self::default();
+    }
+
+    /// How long each failure has been seen by now, for [`Dwell::resume`].
+    pub fn seen_failures(&self, now: Timestamp) -> Vec<SeenFailure> {
+        let seen = self
+            .entries
+            .iter()
+            .filter_map(|((workload, class), entry)| {
+                let until = entry.missing_since.unwrap_or(now);
+                let seconds = until.millis_since(entry.counts_from) / 1000;
+                Some(SeenFailure {
+                    workload: workload.clone(),
+                    template: entry.template.clone()?,
+                    class: *class,
+                    since: entry.since,
+                    seen_for: Seconds(seconds.try_into().ok()?),
+                })
+            });
+        seen.collect()
+    }
+
+    /// Counts the time for which failures were seen before an interruption, if the next observation shows them again.
+    pub fn resume(&mut self, failures: Vec<SeenFailure>, now: Timestamp) {
+        self.resumed = failures.into_iter().map(|it| (it, now)).collect();
     }
 }
 
+/// Whether a failure that has not been seen since a moment may only be pausing.
+fn is_pause(class: FailureClass, missing_since: Timestamp, now: Timestamp) -> bool {
+    class == FailureClass::CrashLoopBackOff && now < missing_since.plus(CRASH_LOOP_GRACE)
+}
+
 impl Entry {
-    fn new(symptom: Symptom, now: Timestamp, confirm_for: Seconds) -> Self {
-        let mut entry = Self {
+    fn new(symptom: &Symptom, now: Timestamp) -> Self {
+        Self {
             template: None,
             since: now,
+            counts_from: now,
             last_seen: now,
             missing_since: None,
             confirmation: Confirmation::Pending(now),
             symptom: symptom.clone(),
-        };
-        entry.see(symptom, now, confirm_for);
-        entry
+        }
     }
 
     /// Whether a new observation of the symptom is the same failure: the same template, within the grace.
@@ -186,7 +239,7 @@ impl Entry {
             FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
             _ => confirm_for,
         };
-        let at = self.since.plus(needed);
+        let at = self.counts_from.plus(needed);
         if self.is_unsettled() {
             return;
         }
@@ -216,7 +269,7 @@ impl Entry {
     /// Records that it is not seen, and whether that may only be a pause.
     fn miss(&mut self, now: Timestamp) -> bool {
         let missing = *self.missing_since.get_or_insert(now);
-        self.symptom.class == FailureClass::CrashLoopBackOff && now < missing.plus(CRASH_LOOP_GRACE)
+        is_pause(self.symptom.class, missing, now)
     }
 
     fn deadline(&self) -> Option<Timestamp> {

@@ -11,8 +11,8 @@
 //! answers of Alertmanagers ── alerts ──> the alerts of a workload, and the silences that hold its repair
 //! ```
 //!
-//! It says what fails, since when, and what points to a cause, but never what to do. It reads no clock, and a failure that was
-//! not watched without a break is not confirmed: unknown is not unhealthy (I7).
+//! It says what fails, since when, and what points to a cause, but never what to do. It reads no clock, and only the time in
+//! which a failure was watched counts towards its confirmation: unknown is not unhealthy (I7).
 
 pub mod alerts;
 mod census;

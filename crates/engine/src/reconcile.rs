@@ -96,9 +96,9 @@ impl TargetParts {
     }
 
     /// The cluster disconnected or reconnected: earlier observations no longer count (I7).
-    pub(crate) fn interrupt(&mut self) {
+    pub(crate) fn interrupt(&mut self, now: Timestamp) {
         self.sync.interrupt();
-        self.assess.interrupt();
+        self.assess.interrupt(now);
         self.logs.interrupt();
         self.operate.interrupt();
     }

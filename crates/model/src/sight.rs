@@ -5,10 +5,10 @@
 //! concludes from a status that a target is well asks for its [`Sight`].
 
 use crate::config::Application;
-use crate::finding::TargetStatus;
+use crate::finding::{FailureClass, TargetStatus};
 use crate::id::ClusterName;
 use crate::object::ObjectKey;
-use crate::time::Timestamp;
+use crate::time::{Seconds, Timestamp};
 use crate::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -92,6 +92,35 @@ pub struct SightRecord {
     /// The sources that an operator has retired, and that have given no evidence since. Retired metrics leave `measured` instead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub retired: Vec<EvidenceSource>,
+    /// The failures that regraft was watching when it lost sight of the pods. Absent once it sees them again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub interruption: Option<Interruption>,
+}
+
+/// A loss of sight in the middle of failures.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Interruption {
+    /// When the member lost sight.
+    pub at: Timestamp,
+    /// What it saw until then.
+    pub failures: Vec<SeenFailure>,
+}
+
+/// How long regraft has watched a template fail in one way.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SeenFailure {
+    /// The workload.
+    pub workload: ObjectKey,
+    /// Its failing template.
+    pub template: ObjectKey,
+    /// How it fails.
+    pub class: FailureClass,
+    /// When regraft first saw it.
+    pub since: Timestamp,
+    /// The time in which regraft saw it, without the breaks.
+    pub seen_for: Seconds,
 }
 
 words! {

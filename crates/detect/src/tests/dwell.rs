@@ -137,6 +137,40 @@ fn a_lost_cluster_starts_everything_again() {
     assert_eq!(held[0].since, at(120));
 }
 
+/// What a new dwell says of a symptom at 130 s, after another has seen a failed pull from 0 s to 100 s.
+fn resumed(first_look: Vec<Symptom>, symptom: Symptom) -> (Timestamp, Confirmation) {
+    let lost = check(FailureClass::ImagePull, &[(0, true)], "p");
+    let mut dwell = Dwell::default();
+    dwell.resume(lost.seen_failures(at(100)), at(130));
+    dwell.observe(&workload(), first_look, at(130), CONFIRM);
+    let held = dwell.observe(&workload(), vec![symptom], at(130), CONFIRM);
+    (held[0].since, held[0].confirmation)
+}
+
+#[test]
+fn the_same_failure_after_a_break_needs_only_the_rest_of_its_time() {
+    let same = symptom(FailureClass::ImagePull);
+    let expected = (at(0), Confirmation::Pending(at(150)));
+    assert_eq!(resumed(vec![same.clone()], same), expected);
+}
+
+#[test]
+fn another_failure_after_a_break_starts_again_and_so_does_one_that_was_seen_to_end() {
+    let same = symptom(FailureClass::ImagePull);
+    let other_template = Symptom {
+        newest_template: Some(ObjectKey {
+            name: "web-2".to_owned(),
+            ..workload()
+        }),
+        ..same.clone()
+    };
+    let anew = (at(130), Confirmation::Pending(at(250)));
+    for other in [other_template, symptom(FailureClass::CrashLoopBackOff)] {
+        assert_eq!(resumed(vec![other.clone()], other), anew);
+    }
+    assert_eq!(resumed(vec![], same), anew);
+}
+
 #[test]
 fn the_next_deadline_is_when_something_may_change() {
     use FailureClass::{CrashLoopBackOff, ImagePull};

@@ -228,6 +228,10 @@ impl HealthContext<'_> {
         status: &mut TargetStatus,
     ) -> BTreeSet<ObjectKey> {
         let is_wanted = |key: &ObjectKey| self.rendered.inputs.contains_key(key);
+        let confirm_for = self.application.policy.confirm_for;
+        assessor
+            .interrupted
+            .end(&mut assessor.dwell, self.now, confirm_for);
         assessor.dwell.keep_only(is_wanted);
         assessor.workloads.keep_only(is_wanted);
         assessor.proofs.begin(is_wanted);
@@ -263,7 +267,6 @@ impl HealthContext<'_> {
             }
         }
         assessor.troubles = Some(status.troubles.clone());
-        let confirm_for = self.application.policy.confirm_for;
         assessor
             .recovery_grace
             .prolong(&mut status.findings, self.now, confirm_for);

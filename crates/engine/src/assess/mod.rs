@@ -10,6 +10,7 @@ mod error_lines;
 mod figures;
 mod health;
 mod hook;
+mod interruption;
 mod nodes;
 mod notices;
 mod objects;
@@ -69,6 +70,7 @@ const FIRST_LOOK: Seconds = Seconds(60);
 #[derive(Debug, Default)]
 pub(crate) struct Assessor {
     dwell: Dwell,
+    interrupted: interruption::Interrupted,
     recovery_grace: regraft_detect::clues::RecoveryGrace,
     health: Option<(Health, Timestamp)>,
     /// Since when every workload is healthy, and no other object has regressed.
@@ -160,6 +162,7 @@ impl Assessor {
             self.unhealthy.interrupt();
         }
         self.follow_first_reading(target, before, &mut status);
+        self.interrupted.follow(before, &status);
         status.answered_sync = answered_sync(target, &status.sync, before.answered_sync);
         let token = |status: &TargetStatus| Some(status.pending_deletion.as_ref()?.token.clone());
         if status.pending_deletion.is_some() && token(before) != token(&status) {
@@ -190,6 +193,7 @@ impl Assessor {
         crate::compat::downgrade_status(target.state, &mut status);
         self.sources
             .follow(target, (before, &mut status), result.deployer_loss, out);
+        self.interrupted.report(&mut status);
         if let Some(at) = untried::observe(target, before, &mut status) {
             out.queue.add_at(target.key, at);
         }
@@ -447,8 +451,8 @@ impl Assessor {
     }
 
     /// The cluster went away or came back.
-    pub(crate) fn interrupt(&mut self) {
-        self.forget_pods();
+    pub(crate) fn interrupt(&mut self, now: Timestamp) {
+        self.forget_pods(now);
         self.noticed = notices::Noticed::default();
         // The reported troubles stay valid, unless a person forgets the cluster.
         self.troubles = None;
@@ -458,18 +462,19 @@ impl Assessor {
     pub(crate) fn reset(&mut self, now: Timestamp) {
         self.reported_at = self.reported_at.min(now);
         self.unreported_since = None;
+        self.interrupted.discard();
     }
 
-    /// Pods cannot be seen, so earlier observations are no evidence (I7).
-    fn forget_pods(&mut self) {
-        self.dwell.interrupt();
+    /// Pods cannot be seen, so earlier observations are no evidence until a new one agrees with them (I7).
+    fn forget_pods(&mut self, now: Timestamp) {
+        self.interrupted.begin(&mut self.dwell, now);
         self.workloads.interrupt();
         self.unhealthy.interrupt();
         (self.health, self.well_since) = (None, None);
     }
 
     fn mark_unknown(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
-        self.forget_pods();
+        self.forget_pods(now);
         status.health = Health::Unknown;
         status.health_since = now;
         status.health_message = why;

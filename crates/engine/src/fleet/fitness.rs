@@ -67,7 +67,8 @@ impl<'a> Fitness<'a> {
             && !self.is_confirming_failure(target, member)
     }
 
-    /// Whether a member is watching a failure on its way to a repair. Another member would start `confirmFor` again (I7).
+    /// Whether a member is watching a failure on its way to a repair. Another member would start `confirmFor` again,
+    /// because only a member that loses sight reports how far it got.
     pub(super) fn is_confirming_failure(&self, target: &TargetKey, member: MemberId) -> bool {
         let status = self.state.statuses.get(target);
         let status = status.filter(|status| status.member == member && status.is_seen());

@@ -97,7 +97,7 @@ impl Engine {
     pub(crate) fn interrupt_targets(&mut self, now: Timestamp, cluster: &ClusterName) {
         let targets = self.targets.iter_mut();
         for (key, parts) in targets.filter(|(target, _)| target.cluster == *cluster) {
-            parts.interrupt();
+            parts.interrupt(now);
             self.out.queue.reschedule(key, now);
         }
     }

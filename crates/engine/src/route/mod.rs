@@ -208,7 +208,7 @@ impl Engine {
     fn clock_set(&mut self, now: Timestamp) {
         self.abandon_applies(|_| true);
         for (key, parts) in &mut self.targets {
-            parts.interrupt();
+            parts.interrupt(now);
             parts.sync.reset(now);
             parts.assess.reset(now);
             self.out.queue.reschedule(key, now);

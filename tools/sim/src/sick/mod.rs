@@ -138,7 +138,7 @@ impl Script {
             pace: [Pace::Fails, Pace::Hangs][turn % 2],
             hits_leader: turn < 10,
             flavour: [Flavour::Crash, Flavour::Missing, Flavour::NoConfig][rng.below(3)],
-            onset_ms: rng.range(-100_000, 50_000),
+            onset_ms: rng.range(-100_000, 150_000),
             lasts_ms: rng.chance(BRIEF_SHARE).then(|| rng.range(2_000, 60_000)),
         }
     }

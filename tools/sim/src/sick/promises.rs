@@ -55,10 +55,8 @@ fn late_repair(world: &World) -> Option<String> {
         let is_late = !story.is_in_effect && world.now >= story.relief_due_at()?;
         return is_late.then(|| "the revert has not reached every cluster".to_owned());
     }
-    // A target that moves while its failure is being confirmed starts `confirmFor` again. An illness of pushes comes after that.
-    let script = world.sick.script.filter(|it| it.kind != AbilityKind::Push);
-    let since = story.release_at? + script.map_or(0, |it| it.onset_ms.max(0));
-    (world.now >= since + REVERTED_WITHIN_MS).then(|| "the release is not reverted".to_owned())
+    (world.now >= story.release_at? + REVERTED_WITHIN_MS)
+        .then(|| "the release is not reverted".to_owned())
 }
 
 fn kept_work(world: &World) -> Option<String> {

@@ -1,7 +1,8 @@
 //! The repository or the API server is lost while a release waits for its verdict.
 
-use super::{blind_spots, is_verified, pages, verdict};
+use super::{blind_spots, is_verified, pages, status, verdict};
 use crate::scenarios::services::{Services, server};
+use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::cluster::{Rollouts, ready};
 use crate::world::git::{Answers, FLEET, Remote};
 use crate::world::{REPOSITORY, UID};
@@ -113,4 +114,28 @@ fn a_release_waits_while_the_watch_of_its_pods_is_out_of_date() {
         reason: "the watch has timed out".to_owned(),
     });
     check(world, (Cluster, Stale), "cluster/eu");
+}
+
+/// The seconds from the cluster's return to the incident. A release has crashed for 90 s before the break, and the member
+/// restarts in it, so only the replicated state can tell.
+fn seconds_to_confirm_after(break_s: i64) -> i64 {
+    let mut shop = Storefront::open();
+    shop.crashing_images.push("cart:2");
+    shop.commit("cart", manifest("cart", "2"));
+    shop.pass(90);
+    let rollouts = shop.cluster.rollouts.take();
+    let reason = "connection refused".to_owned();
+    shop.cluster_event(ClusterEvent::Lost { reason });
+    shop.wait(break_s);
+    shop.restart();
+    shop.cluster.rollouts = rollouts;
+    shop.connect();
+    shop.seconds_until(|shop| !status(shop, "cart").findings.is_empty())
+}
+
+#[test]
+fn a_confirmation_goes_on_after_a_short_loss_of_the_cluster_and_starts_again_after_a_long_one() {
+    let [short, long] = [40, 130].map(seconds_to_confirm_after);
+    assert!((20..=40).contains(&short), "{short} s");
+    assert!(long >= 120, "{long} s");
 }

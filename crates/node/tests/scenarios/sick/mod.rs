@@ -1,7 +1,7 @@
 //! How much later a bad release is repaired when one member is sick, with the default times.
 //!
-//! Seven trios share one control plane, and wait side by side. In six of them, the member that holds the target falls ill just
-//! before the release, so that nobody has noticed it yet.
+//! Eight trios share one control plane, and wait side by side. In six of them, the member that holds the target falls ill just
+//! before the release, so that nobody has noticed it yet. In one, it falls ill while it confirms the failure.
 
 mod trio;
 
@@ -13,7 +13,7 @@ use std::time::Duration;
 use trio::{Illness, Trio};
 
 /// Each case with its illness, and whether the member that holds the target also leads.
-const CASES: [(&str, Option<Illness>, bool); 7] = [
+const CASES: [(&str, Option<Illness>, bool); 8] = [
     ("well", None, false),
     ("disk-leader", Some(Illness::FullDisk), true),
     ("disk-follower", Some(Illness::FullDisk), false),
@@ -25,7 +25,11 @@ const CASES: [(&str, Option<Illness>, bool); 7] = [
         Some(Illness::Cluster(Flow::Hanging)),
         false,
     ),
+    (LATE, Some(Illness::Cluster(Flow::Hanging)), false),
 ];
+/// The case whose illness begins in the middle of `confirmFor`, and the seconds from its release until then.
+const LATE: &str = "cluster-late";
+const LATE_ONSET_S: i64 = 90;
 /// Twice the time of a poll, `confirmFor` and the minute that a sick member may cost.
 const REPAIR_BOUND: Duration = Duration::from_secs(420);
 /// Twice the time that a member needs to recover.
@@ -41,6 +45,8 @@ struct Case {
     holder: u64,
     bad: String,
     released_at_s: i64,
+    /// The illness that has not begun yet.
+    late_illness: Option<Illness>,
     /// The seconds from the release to the repair.
     repaired_s: Option<i64>,
 }
@@ -79,7 +85,8 @@ impl Case {
         let leader = if holder_leads { holder } else { holder % 3 + 1 };
         trio.make_leader(leader);
         trio.use_default_times(leader);
-        if let Some(illness) = illness {
+        let late_illness = illness.filter(|_| name == LATE);
+        if let Some(illness) = illness.filter(|_| late_illness.is_none()) {
             trio.fall_ill(holder, illness);
         }
         Self {
@@ -88,6 +95,7 @@ impl Case {
             holder,
             bad: trio.release(),
             released_at_s: unix_time_s(),
+            late_illness,
             repaired_s: None,
             trio,
         }
@@ -95,6 +103,10 @@ impl Case {
 
     /// Once the repair is on the branch, it checks what people see of the sickness, and cures the member.
     fn is_repaired(&mut self) -> bool {
+        let is_due = unix_time_s() >= self.released_at_s + LATE_ONSET_S;
+        if let Some(illness) = self.late_illness.take_if(|_| is_due) {
+            self.trio.fall_ill(self.holder, illness);
+        }
         if self.repaired_s.is_none() && self.trio.head() != self.bad {
             self.repaired_s = Some(self.trio.head_time_s() - self.released_at_s);
             if let Some(illness) = self.illness {
