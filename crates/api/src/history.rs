@@ -260,7 +260,7 @@ fn reason(release: &Release) -> String {
         (Some(blame), _) => format!("{} (incident {})", blame.symptom, blame.incident),
         (_, ReleaseVerdict::Good) => match successes(&busiest) {
             Some(share) => format!("{share} requests succeeded"),
-            None => "the requests to the services that call it succeeded".to_owned(),
+            None => "the requests that depend on it succeeded".to_owned(),
         },
         (_, ReleaseVerdict::TooLittleTraffic) => match busiest.requests {
             Some(requests) if requests >= Figures::MIN_REQUESTS => format!(

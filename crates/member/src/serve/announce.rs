@@ -312,7 +312,7 @@ fn log_incident(incident: &Incident) {
             tracing::info!(incident = %id, %application, %by, action, restores, files, %waits_for, "repair is planned");
         }
         Phase::Locked => {
-            tracing::info!(incident = %id, %application, %by, fence, %waits_for, "repair has acquired its lock, and will be committed next");
+            tracing::info!(incident = %id, %application, %by, fence, "repair has acquired its lock, and will be committed next");
         }
         Phase::Committed => {
             let revision = incident.committed.as_ref().map(Revision::short);

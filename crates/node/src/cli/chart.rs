@@ -76,6 +76,13 @@ pub(super) fn chart(metric: &MetricDocument, width: Width) -> Vec<String> {
     lines
 }
 
+/// What the characters of a drawing mean.
+pub(super) fn legend() -> String {
+    format!(
+        "{VALUE} measured   {UNUSUAL} measured and unusual   {USUAL} usual range, with a forecast after the last measurement"
+    )
+}
+
 fn column(points: &[PointDocument]) -> Column {
     let values = points.iter().filter_map(|point| point.value);
     let usual = points.iter().filter_map(|point| point.usual);

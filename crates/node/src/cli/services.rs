@@ -1,6 +1,6 @@
 //! `regraft get services`: what is measured of workloads, and what is usual.
 
-use super::chart::chart;
+use super::chart::{chart, legend};
 use super::listing::Look;
 use super::names;
 use super::page::Page;
@@ -268,6 +268,7 @@ pub(super) fn page(service: &ServiceDocument, look: Look) -> String {
             signal.class, signal.evidence
         ));
     }
+    let mut has_chart = false;
     for metric in &service.metrics {
         let value = if metric.name == Metric::Errors && error_rate(service).is_some() {
             error_cell(service)
@@ -275,9 +276,14 @@ pub(super) fn page(service: &ServiceDocument, look: Look) -> String {
             cell(metric)
         };
         out.heading(&format!("{}  {value}", metric.name));
-        for line in chart(metric, look.width) {
+        let lines = chart(metric, look.width);
+        has_chart |= lines.len() > 1;
+        for line in lines {
             out.whole(&line);
         }
+    }
+    if has_chart {
+        out.heading(&legend());
     }
     for own in &service.own {
         let value = with_usual(own.value, own.usual, rounded);

@@ -62,8 +62,8 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
 pub(crate) fn alternatives(case: &Case<'_>, revert: &Revert<'_>) -> Vec<Rejected> {
     let mut rejected = vec![restart_rejected()];
     rejected.push(Rejected {
-        alternative: format!("revert {} as a whole", short_revisions(&revert.suspects)),
-        message: "it could undo changes that have nothing to do with the failure".to_owned(),
+        alternative: format!("git revert {}", short_revisions(&revert.suspects)),
+        message: "regraft restores only the objects that fail, because a commit may also hold unrelated changes".to_owned(),
     });
     if !revert.kept.is_empty() {
         rejected.push(Rejected {

@@ -129,6 +129,10 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         load_test,
     } = service;
     let verdict = reading.as_ref().map(|reading| &reading.verdict);
+    let experience = match reading.as_ref().map(|reading| reading.experience) {
+        Some(monitor::Experience::Peers) => Experience::Peers,
+        Some(monitor::Experience::Own) | None => Experience::Own,
+    };
     let (state, message) = match (verdict, worse) {
         _ if !problem.is_empty() => (ServiceState::Unknown, problem),
         (None, _) => (
@@ -142,7 +146,7 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         }
         (Some(verdict), None) => match own.iter().find(|it| it.hurts) {
             Some(own) => (ServiceState::Unusual, describe_reading(own)),
-            None => (state(verdict), verdict.summary()),
+            None => judged(verdict, experience),
         },
     };
     let (state, mut message) = match impact.filter(|_| state != ServiceState::Unusual) {
@@ -155,8 +159,11 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
             &message,
         );
     }
-    if let (ServiceState::Usual | ServiceState::Learning, Some(off)) = (state, repairs_off) {
-        message = after(off, &message);
+    match (state, repairs_off) {
+        (ServiceState::Usual, Some(off)) => message = after(off, &message),
+        // People who wait for the end of the learning look for its progress first.
+        (ServiceState::Learning, Some(off)) => message = after(message, &off),
+        _ => {}
     }
     if let Some(why) = no_pods_ahead {
         // People see the first line.
@@ -187,10 +194,7 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         statistics: verdict.map(ToString::to_string).unwrap_or_default(),
         metrics: metrics.collect(),
         own: own.into_iter().map(own_document).collect(),
-        experience: match reading.as_ref().map(|reading| reading.experience) {
-            Some(monitor::Experience::Peers) => Experience::Peers,
-            Some(monitor::Experience::Own) | None => Experience::Own,
-        },
+        experience,
         at: reading.map(|reading| reading.at),
         signals: signals.unwrap_or_default(),
     }
@@ -245,6 +249,18 @@ fn state_of_impact(stage: ImpactStage) -> ServiceState {
     match stage {
         ImpactStage::Beginning | ImpactStage::Ending => ServiceState::Suspicious,
         ImpactStage::Lasting | ImpactStage::Confirmed => ServiceState::Unusual,
+    }
+}
+
+/// The state of a service by its anomalies, and its message.
+fn judged(verdict: &Verdict, experience: Experience) -> (ServiceState, String) {
+    match (state(verdict), experience) {
+        // The first samples of a new cluster hold the rise of its rates from zero.
+        (ServiceState::Suspicious, Experience::Peers) => (
+            ServiceState::Learning,
+            after("its first samples have not settled yet", &verdict.summary()),
+        ),
+        (state, _) => (state, verdict.summary()),
     }
 }
 

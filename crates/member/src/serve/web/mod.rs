@@ -52,7 +52,10 @@ pub(super) fn router(member: &Arc<Member>, stop: &CancellationToken) -> Router {
         true => {
             tracing::info!(%url, "anyone on this machine can view the dashboard without signing in");
         }
-        false => tracing::info!(%url, "the dashboard requires sign-in"),
+        false => {
+            let next = "run `regraft dashboard` for a link that signs you in";
+            tracing::info!(%url, next, "the dashboard requires sign-in");
+        }
     }
     let dashboard = Dashboard {
         member: Arc::clone(member),
