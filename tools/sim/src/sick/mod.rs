@@ -57,6 +57,8 @@ struct Script {
     pace: Pace,
     hits_leader: bool,
     flavour: Flavour,
+    /// Whether the release runs in one cluster, whose member falls ill. No other member can then confirm the failure in its place.
+    hits_only_witness: bool,
     /// The time from the release to the illness, which is negative if the illness comes first. It is always before the revert.
     onset_ms: i64,
     /// How long a brief illness lasts. Any other ends once the checkers have seen the work move.
@@ -98,6 +100,9 @@ impl Sick {
             extras: 0,
         };
         scenario.applications = [RELEASED, BYSTANDER].map(planned).to_vec();
+        if script.is_some_and(|script| script.hits_only_witness) {
+            scenario.applications[0].clusters.truncate(1);
+        }
         scenario.policy = Policy::documented_defaults();
         (scenario.theme, scenario.spite) = (Theme::Sick, 0);
         Self {
@@ -138,7 +143,8 @@ impl Script {
             pace: [Pace::Fails, Pace::Hangs][turn % 2],
             hits_leader: turn < 10,
             flavour: [Flavour::Crash, Flavour::Missing, Flavour::NoConfig][rng.below(3)],
-            onset_ms: rng.range(-100_000, 150_000),
+            hits_only_witness: rng.chance(50),
+            onset_ms: rng.range(-100_000, 115_000),
             lasts_ms: rng.chance(BRIEF_SHARE).then(|| rng.range(2_000, 60_000)),
         }
     }

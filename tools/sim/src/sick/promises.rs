@@ -4,14 +4,16 @@ use super::story::Story;
 use crate::world::World;
 use regraft_model::ability::AbilityKind;
 
-/// The time that three well members have from a release to its revert, and one more minute.
-const REVERTED_WITHIN_MS: i64 = 180_000 + 60_000;
+/// Three well members need a poll, `confirmFor` and a few seconds from a release to its revert. A sick one may add a minute.
+const REVERTED_WITHIN_MS: i64 = 155_000 + 60_000;
 /// By this time after the revert, a sick member has tried its work and lost it, and the revert has reached every cluster.
 const RELIEVED_WITHIN_MS: i64 = 120_000;
 /// A member recovers after its probes have passed for 30 s, and they may be 30 s apart.
 const BACK_WITHIN_MS: i64 = 150_000;
 /// Twice the number of targets: each may move away and back.
 const MAX_MOVES: usize = 12;
+
+const SUSPICION: &str = "suspicion: no well member counts as sick";
 
 type Checker = fn(&World) -> Option<String>;
 
@@ -24,7 +26,7 @@ const PROMISES: [(&str, Checker); 5] = [
         "relief: a sick member is reported, and holds no work that it cannot do",
         kept_work,
     ),
-    ("suspicion: no well member counts as sick", false_sickness),
+    (SUSPICION, false_sickness),
     ("calm: one illness moves no work in circles", restlessness),
     (
         "return: a member that has recovered gets work again",
@@ -38,6 +40,13 @@ impl World {
             if let Some(message) = checker(self) {
                 self.fail_promise(None, promise, message);
             }
+        }
+    }
+
+    /// The one of these promises that also holds in the outage of a source.
+    pub(super) fn check_suspicion(&mut self) {
+        if let Some(message) = false_sickness(self) {
+            self.fail_promise(None, SUSPICION, message);
         }
     }
 }
@@ -86,9 +95,14 @@ fn kept_work(world: &World) -> Option<String> {
 
 fn false_sickness(world: &World) -> Option<String> {
     let illness = world.sick.story.illness.as_ref();
-    let ill = illness.map(|(illness, _)| world.members[illness.member].id);
+    let is_ill = |member: &usize| match &world.sick.outage {
+        Some(outage) => outage.may_sicken(*member),
+        None => illness.is_some_and(|(illness, _)| illness.member == *member),
+    };
+    let ill = (0..world.members.len()).filter(is_ill);
+    let ill = Vec::from_iter(ill.map(|member| world.members[member].id));
     let mut sicknesses = world.raft.view.sicknesses();
-    let wrong = sicknesses.find(|sickness| Some(sickness.member) != ill)?;
+    let wrong = sicknesses.find(|sickness| !ill.contains(&sickness.member))?;
     Some(format!("member {} can {}", wrong.member, wrong.ability))
 }
 

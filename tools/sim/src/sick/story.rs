@@ -84,7 +84,8 @@ impl World {
         if story.bad.is_some() && story.bad != file {
             story.reverted_at.get_or_insert(now);
         }
-        let mut clusters = self.clusters.iter();
+        let released_in = self.scenario.applications[0].clusters.len();
+        let mut clusters = self.clusters.iter().take(released_in);
         story.is_in_effect |= story.reverted_at.is_some()
             && clusters.all(|cluster| cluster.images_in(RELEASED) == [(Flavour::Good, true)]);
         if has_failure || view.incidents.values().any(Incident::is_open) {
@@ -99,9 +100,7 @@ impl World {
 
     fn play_story(&mut self, script: Script) {
         let Some(release_at) = self.sick.story.release_at else {
-            let statuses = self.raft.view.statuses.values();
-            let settled = statuses.filter(|status| status.verified.is_some() && is_settled(status));
-            if settled.count() == self.scenario.applications.len() * CLUSTERS.len() {
+            if self.is_all_verified() {
                 self.sick.story.release_at = Some(self.now + (-script.onset_ms).max(0));
             }
             return;
@@ -115,7 +114,11 @@ impl World {
         if is_due && self.sick.story.illness.is_none() {
             let leader = self.raft.leader.unwrap_or_default();
             let follower = (leader + 1 + self.rng.below(MEMBERS - 1)) % MEMBERS;
-            let member = if script.hits_leader { leader } else { follower };
+            let member = match self.only_witness().filter(|_| script.hits_only_witness) {
+                Some(witness) => witness,
+                None if script.hits_leader => leader,
+                None => follower,
+            };
             self.begin_illness(script, member);
         }
         if (self.now / FOLLOW_MS) % FOLLOWS_A_DISK_PROBE == 0 {
@@ -131,6 +134,20 @@ impl World {
             self.cure_all();
             self.sick.story.cured_at = Some(self.now);
         }
+    }
+
+    /// The member that holds the released application in its first cluster.
+    fn only_witness(&self) -> Option<usize> {
+        let target = TargetKey::new(&RELEASED.into(), &CLUSTERS[0].into());
+        let id = self.sick.story.holders.get(&target)?;
+        self.members.iter().position(|member| member.id == *id)
+    }
+
+    pub(super) fn is_all_verified(&self) -> bool {
+        let statuses = self.raft.view.statuses.values();
+        let settled = statuses.filter(|status| status.verified.is_some() && is_settled(status));
+        let planned = self.scenario.applications.iter();
+        settled.count() == planned.map(|it| it.clusters.len()).sum::<usize>()
     }
 
     fn begin_illness(&mut self, script: Script, member: usize) {

@@ -154,6 +154,12 @@ impl Outage {
         }
     }
 
+    /// Whether a member may be found sick. A source that is broken for all makes nobody sick, but each has a disk of its own.
+    pub(super) fn may_sicken(&self, member: usize) -> bool {
+        self.victims.contains(&member)
+            && (self.case.scope == Scope::One || self.case.source == Source::Disk)
+    }
+
     /// Whether the source is broken now.
     fn is_on(&self) -> bool {
         !self.victims.is_empty() && self.returned_at.is_none()

@@ -49,6 +49,7 @@ impl World {
         self.play_outage();
         self.check_failures();
         self.check_withdrawals();
+        self.check_suspicion();
         match self.sick.outage.as_ref().and_then(Outage::last_change_at) {
             None if self.now > EPOCH_MS + SETTLED_WITHIN_MS => {
                 self.fail(None, "the first revision is never verified".to_owned());
@@ -82,12 +83,6 @@ impl World {
         } else if ends {
             self.restore_source(case);
         }
-    }
-
-    fn is_all_verified(&self) -> bool {
-        let statuses = self.raft.view.statuses.values();
-        let settled = statuses.filter(|status| status.verified.is_some() && is_settled(status));
-        settled.count() == self.scenario.applications.len() * self.clusters.len()
     }
 
     /// Whether the release or its revert is verified everywhere. A verdict during an outage of everybody may yet be withdrawn.
