@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 pub struct Held {
     /// The latest observation.
     pub symptom: Symptom,
-    /// Since when it holds.
+    /// Since when it holds, moved forward by the time in which it was out of sight.
     pub since: Timestamp,
     /// Whether that is long enough.
     pub confirmation: Confirmation,
@@ -51,8 +51,6 @@ struct Entry {
     /// The last known failing template.
     template: Option<ObjectKey>,
     since: Timestamp,
-    /// `since`, moved forward by the time without sight.
-    counts_from: Timestamp,
     last_seen: Timestamp,
     /// Since when it is not seen, while that may only be a pause.
     missing_since: Option<Timestamp>,
@@ -107,8 +105,7 @@ impl Dwell {
                 _ => {
                     let mut entry = Entry::new(&symptom, now);
                     if let Some(earlier) = self.take_resumed(&symptom, now) {
-                        entry.counts_from = Timestamp(now.0 - earlier.seen_for.as_millis());
-                        entry.since = earlier.since.min(entry.counts_from);
+                        entry.since = Timestamp(now.0 - earlier.seen_for.as_millis());
                     }
                     entry.see(symptom, now, confirm_for);
                     self.entries.insert(key, entry);
@@ -174,12 +171,11 @@ impl Dwell {
             .iter()
             .filter_map(|((workload, class), entry)| {
                 let until = entry.missing_since.unwrap_or(now);
-                let seconds = until.millis_since(entry.counts_from) / 1000;
+                let seconds = until.millis_since(entry.since) / 1000;
                 Some(SeenFailure {
                     workload: workload.clone(),
                     template: entry.template.clone()?,
                     class: *class,
-                    since: entry.since,
                     seen_for: Seconds(seconds.try_into().ok()?),
                 })
             });
@@ -202,7 +198,6 @@ impl Entry {
         Self {
             template: None,
             since: now,
-            counts_from: now,
             last_seen: now,
             missing_since: None,
             confirmation: Confirmation::Pending(now),
@@ -239,7 +234,7 @@ impl Entry {
             FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
             _ => confirm_for,
         };
-        let at = self.counts_from.plus(needed);
+        let at = self.since.plus(needed);
         if self.is_unsettled() {
             return;
         }

@@ -117,8 +117,6 @@ pub struct SeenFailure {
     pub template: ObjectKey,
     /// How it fails.
     pub class: FailureClass,
-    /// When regraft first saw it.
-    pub since: Timestamp,
     /// The time in which regraft saw it, without the breaks.
     pub seen_for: Seconds,
 }

@@ -150,7 +150,7 @@ fn resumed(first_look: Vec<Symptom>, symptom: Symptom) -> (Timestamp, Confirmati
 #[test]
 fn the_same_failure_after_a_break_needs_only_the_rest_of_its_time() {
     let same = symptom(FailureClass::ImagePull);
-    let expected = (at(0), Confirmation::Pending(at(150)));
+    let expected = (at(30), Confirmation::Pending(at(150)));
     assert_eq!(resumed(vec![same.clone()], same), expected);
 }
 

@@ -118,6 +118,7 @@ impl Assessor {
             self.well_since
                 .take_if(|_| !(is_brief && status.sync.is(SyncReason::RevisionNotRead)));
             self.unhealthy.interrupt();
+            self.interrupted.begin(&self.dwell, target.now);
             status.health_since = target.now;
             return;
         };

@@ -1,4 +1,4 @@
-//! Carries the confirmation of a failure across a short loss of the cluster, also to the member that takes the target over.
+//! Carries the confirmation of a failure across a short loss of sight, also to the member that takes the target over.
 //!
 //! Guarantees: only the time in which a member saw the failure counts, and only if the next look shows the same failure of the
 //! same template (I7). After a break longer than `confirmFor`, or a new revision, the confirmation starts again.
@@ -17,11 +17,10 @@ pub(super) struct Interrupted {
 }
 
 impl Interrupted {
-    /// Ends the watch of `dwell`, and remembers how far it got.
-    pub(super) fn begin(&mut self, dwell: &mut Dwell, now: Timestamp) {
+    /// Remembers how far the confirmations got, unless an interruption has begun already.
+    pub(super) fn begin(&mut self, dwell: &Dwell, now: Timestamp) {
         let failures = dwell.seen_failures(now);
-        dwell.interrupt();
-        if !failures.is_empty() {
+        if self.pending.is_none() && !failures.is_empty() {
             (self.pending, self.is_own) = (Some(Interruption { at: now, failures }), true);
         }
     }

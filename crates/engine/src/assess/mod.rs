@@ -467,7 +467,8 @@ impl Assessor {
 
     /// Pods cannot be seen, so earlier observations are no evidence until a new one agrees with them (I7).
     fn forget_pods(&mut self, now: Timestamp) {
-        self.interrupted.begin(&mut self.dwell, now);
+        self.interrupted.begin(&self.dwell, now);
+        self.dwell.interrupt();
         self.workloads.interrupt();
         self.unhealthy.interrupt();
         (self.health, self.well_since) = (None, None);

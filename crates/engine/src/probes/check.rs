@@ -26,6 +26,8 @@ const MIN_PAUSE_MS: i64 = 3000;
 const MAX_PAUSE_MS: i64 = 30_000;
 /// The pause is this fraction of the failure's duration.
 const PAUSES_A_FAILURE: i64 = 10;
+/// A member repeats a probe that passed so many times while a peer fails, because an overloaded source lets some requests through.
+const RECHECKS: u8 = 4;
 /// Pause after a probe that passed although the work itself fails.
 const SUSPECT_PAUSE_MS: i64 = 10_000;
 /// The edge times probes out itself. One without any answer is requested again after this time.
@@ -47,6 +49,8 @@ pub(super) struct Check {
     passing_since: Option<Timestamp>,
     recovered_at: Option<Timestamp>,
     relapses: u32,
+    /// How often it has repeated the probe that outdid a peer.
+    rechecks: u8,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -125,6 +129,10 @@ impl Check {
             return false;
         }
         self.is_suspect = false;
+        // A repetition that passes changes no report.
+        let outdoing = self.outdoing_index(peers);
+        self.rechecks = outdoing.map_or(0, |_| self.rechecks.saturating_add(1));
+        let index = outdoing.unwrap_or(index);
         self.under_way = Some(Request {
             at: now,
             repeated_at: now,
@@ -134,10 +142,21 @@ impl Check {
         true
     }
 
+    /// The index of this member's passed probe, if that has outdone every peer that is about to be found sick.
+    fn outdoing_index(&self, peers: Peers) -> Option<u64> {
+        match self.condition {
+            Some(Condition::Able { after }) if peers.failing_at? <= after => Some(after),
+            _ => None,
+        }
+    }
+
     fn is_due(&self, now: Timestamp, peers: Peers) -> bool {
         let is_suspect = self.is_suspect && self.has_paused(now, SUSPECT_PAUSE_MS);
         match &self.condition {
             None => is_suspect || peers.is_lacked,
+            Some(_) if self.outdoing_index(peers).is_some() => {
+                is_suspect || (self.rechecks < RECHECKS && self.has_paused(now, MIN_PAUSE_MS))
+            }
             Some(Condition::Able { after }) => is_suspect || peers.failing_at > Some(*after),
             Some(Condition::Failing) if peers.has_outdone => self.has_paused(now, MIN_PAUSE_MS),
             Some(Condition::Failing | Condition::Sick { .. }) => {

@@ -32,6 +32,8 @@ const PEERS_ANSWER_MS: i64 = 60_000;
 const UNRECORDED_MS: i64 = 15_000;
 /// It repeats that fault this often, because a fault that nobody reports counts as over.
 const UNRECORDED_REPEAT_MS: i64 = 60_000;
+/// If it still leads this long after a handover, it tries the next peer.
+const HANDOVER_RETRY_MS: i64 = 10_000;
 
 /// This member's knowledge of its own abilities.
 #[derive(Debug, Default)]
@@ -55,7 +57,9 @@ struct UnrecordedDisk {
     is_proposed: bool,
     /// Whether the leader has said that the log has it.
     is_committed: bool,
-    has_handed_over: bool,
+    /// When to try the next handover; absent once one has succeeded.
+    hand_over_at: Option<Timestamp>,
+    handovers: usize,
 }
 
 impl Prober {
@@ -172,7 +176,8 @@ impl Prober {
                 page_at: Timestamp(now.0 + UNRECORDED_MS),
                 is_proposed: false,
                 is_committed: false,
-                has_handed_over: false,
+                hand_over_at: Some(Timestamp(now.0 + UNRECORDED_MS)),
+                handovers: 0,
             });
         }
     }
@@ -184,6 +189,7 @@ impl Prober {
         self.suspect_stalled(now);
         self.suspect_unseen_clusters(facts);
         self.suspect_routinely(facts);
+        self.suspect_unconfigured(facts);
         for report in state.ability_reports() {
             if !report.condition.is_able() && !self.checks.contains_key(&report.ability) {
                 self.checks.insert(report.ability.clone(), Check::default());
@@ -289,6 +295,19 @@ impl Prober {
         }
     }
 
+    /// Suspects the repositories of this member's targets that its own configuration lacks. It never asks Git for those, so no
+    /// work would fail.
+    fn suspect_unconfigured(&mut self, facts: Facts<'_>) {
+        let (state, tracked) = (facts.state, &facts.sources.tracked);
+        for repository in state.heads.keys().filter(|it| !tracked.contains_key(*it)) {
+            let own = state.my_targets();
+            let mut own = own.filter_map(|target| state.application(&target.application));
+            if own.any(|application| application.repository == *repository) {
+                self.suspect(Ability::new(AbilityKind::Fetch, repository));
+            }
+        }
+    }
+
     /// After a restart, a member stays sick until its probes have shown otherwise.
     fn resume(&mut self, state: &MemberState, now: Timestamp) {
         let own = state
@@ -367,8 +386,7 @@ impl Prober {
         }
     }
 
-    /// A failed disk may keep its own report out of the log, so the member then pages by itself. A leader also leaves the lead,
-    /// but only once: the other disks may have failed too.
+    /// A failed disk may keep its own report out of the log, so the member then pages by itself.
     fn page_for_disk(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
         let recorded = state.report_of(state.member, &Ability::DISK);
         self.unrecorded_disk.take_if(|_| recorded.is_some());
@@ -378,6 +396,7 @@ impl Prober {
         else {
             return;
         };
+        disk.hand_over(state, now, out);
         if now < disk.page_at {
             return;
         }
@@ -385,11 +404,6 @@ impl Prober {
         if !disk.is_committed {
             let subject = format!("{}/disk", state.member);
             out.log(Level::Fault, &subject, complaint(&Ability::DISK, cause));
-        }
-        let successor = state.alive(now).into_iter().find(|id| *id != state.member);
-        if let Some(to) = successor.filter(|_| state.is_leader() && !disk.has_handed_over) {
-            disk.has_handed_over = true;
-            out.push(Effect::HandOver { to });
         }
     }
 
@@ -399,6 +413,24 @@ impl Prober {
         self.routine_at.clear();
         if let Some(disk) = &mut self.unrecorded_disk {
             disk.page_at = Timestamp(now.0 + UNRECORDED_MS);
+            disk.hand_over_at = disk.hand_over_at.map(|_| disk.page_at);
+        }
+    }
+}
+
+impl UnrecordedDisk {
+    /// Tries one peer after the other until this member has left the lead. It leaves only once: the other disks may have failed too.
+    fn hand_over(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
+        if !state.is_leader() {
+            self.hand_over_at.take_if(|_| self.handovers > 0);
+        } else if self.hand_over_at.is_some_and(|at| now >= at) {
+            let alive = state.alive(now);
+            let peers = alive.iter().filter(|id| **id != state.member);
+            if let Some(&to) = peers.cycle().nth(self.handovers) {
+                self.handovers += 1;
+                self.hand_over_at = Some(Timestamp(now.0 + HANDOVER_RETRY_MS));
+                out.push(Effect::HandOver { to });
+            }
         }
     }
 }

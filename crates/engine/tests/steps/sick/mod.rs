@@ -118,7 +118,7 @@ fn a_failed_disk_needs_no_comparison_and_a_failed_handover_goes_to_the_other_pee
 }
 
 #[test]
-fn a_member_whose_disk_keeps_its_report_out_of_the_log_pages_and_hands_over_once() {
+fn a_member_whose_disk_keeps_its_report_out_of_the_log_pages_and_tries_each_peer_for_the_lead() {
     let (mut world, mut outside) = (working(), Outside::lacking(Ability::DISK));
     world.state.refusal = Some(ProposeOutcome::Unknown("no answer".to_owned()));
     fail_probe(&mut world, Ability::DISK);
@@ -127,7 +127,7 @@ fn a_member_whose_disk_keeps_its_report_out_of_the_log_pages_and_hands_over_once
     pages.retain(|(subject, _)| subject == "1/disk");
     assert_eq!(pages.len(), 2, "after 15 s, and a minute later");
     assert_contains(&pages[0].1, "cannot write to its disk");
-    assert_eq!(outside.handovers, [PEERS[0]]);
+    assert_eq!(outside.handovers[..3], [PEERS[0], PEERS[1], PEERS[0]]);
 }
 
 #[test]
@@ -181,6 +181,37 @@ fn a_member_without_a_target_in_a_cluster_probes_it_for_a_peer_and_takes_the_tar
 
     report_sick(&mut world, PEERS[0], &cluster());
     assert_eq!(holder(&world), ME);
+}
+
+#[test]
+fn one_lucky_probe_does_not_show_a_member_as_able_while_its_peer_fails() {
+    let (mut world, mut outside) = (working(), Outside::default());
+    outside.peers_lack = [cluster()].into();
+    report(&mut world, PEERS[0], &cluster(), Some(Condition::Failing));
+    outside.pass(&mut world, 2);
+    let is_able = |world: &World| {
+        let own = world.view().report_of(ME, &cluster());
+        own.unwrap().condition.is_able()
+    };
+    assert!(is_able(&world));
+    outside.lacks.insert(cluster());
+    outside.pass(&mut world, 6);
+    assert!(!is_able(&world));
+}
+
+#[test]
+fn a_member_whose_configuration_lacks_the_repository_of_its_target_probes_it() {
+    let mut world = working();
+    let mut effects = world.restart_tracking(&[]);
+    effects.extend(world.send(Event::Role(Role {
+        leader: Some(PEERS[0]),
+        members: vec![ME, PEERS[0], PEERS[1]],
+        silent_ms: Default::default(),
+        confirmed: None,
+    })));
+    effects.extend(world.advance_unconfirmed(1000));
+    let is_probe = |it: &Effect| matches!(it, Effect::Probe(probe) if probe.ability() == fetch());
+    assert!(effects.iter().any(is_probe), "{effects:?}");
 }
 
 #[test]

@@ -143,8 +143,8 @@ impl World {
         self.restart_tracking(&[(REPOSITORY, "main")]);
     }
 
-    pub(crate) fn restart_tracking(&mut self, repositories: &[(&str, &str)]) {
-        self.replace_engine(engine_with(repositories, &self.branch_template));
+    pub(crate) fn restart_tracking(&mut self, repositories: &[(&str, &str)]) -> Vec<Effect> {
+        self.replace_engine(engine_with(repositories, &self.branch_template))
     }
 
     /// As in a member, the new engine learns of its Alertmanager before the first event.
@@ -160,12 +160,12 @@ impl World {
         self.restart();
     }
 
-    fn replace_engine(&mut self, engine: Engine) {
+    fn replace_engine(&mut self, engine: Engine) -> Vec<Effect> {
         self.engine = engine;
         self.now += 1000;
         self.state.proposed.clear();
         self.cluster.applying = None;
-        self.send(self.state.snapshot());
+        self.send(self.state.snapshot())
     }
 
     /// A poll of the only Alertmanager ends. Returns the effects of the next second.

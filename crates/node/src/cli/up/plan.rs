@@ -169,7 +169,7 @@ pub(super) fn member_fields(cluster: &str, Ports { raft, http }: Ports) -> Strin
     format!(
         "\
 member: {{ id: 1, name: {cluster} }} # named after its Cluster
-cluster: home
+cluster: home # the Raft cluster of the members, not a Kubernetes cluster
 dataDir: data # beside this file
 listen:
   raft: \"127.0.0.1:{raft}\"
@@ -309,7 +309,7 @@ spec: {path: apps/blog, clusters: [us], namespace: blog}
         insta::assert_snapshot!(text, @r#"
         # `regraft up` wrote this file. Edit it freely: `regraft reference` lists every field.
         member: { id: 1, name: "eu" } # named after its Cluster
-        cluster: home
+        cluster: home # the Raft cluster of the members, not a Kubernetes cluster
         dataDir: data # beside this file
         listen:
           raft: "127.0.0.1:7101"
