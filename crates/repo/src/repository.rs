@@ -314,9 +314,9 @@ impl Repository {
         &self,
         parent: &Revision,
         edits: &[Edit],
-        hides: fn(&[u8]) -> bool,
+        hides: impl Fn(&[u8]) -> bool,
     ) -> Result<String, Error> {
-        self.with_view(|view| view.diff_text(parent, edits, hides))
+        self.with_view(|view| view.diff_text(parent, edits, &hides))
     }
 
     /// Fetches the tracked branch and others; a worn clone is made anew first.

@@ -197,7 +197,7 @@ impl View<'_> {
         &self,
         parent: &Revision,
         edits: &[Edit],
-        hides: fn(&[u8]) -> bool,
+        hides: &dyn Fn(&[u8]) -> bool,
     ) -> Result<String, Error> {
         let commit = self.commit(parent)?;
         let before = self.tree(commit.tree_id())?;
@@ -243,7 +243,7 @@ impl View<'_> {
     }
 
     /// Whether one side of a change is not for everybody; also when it cannot be read. No file hides nothing.
-    fn hides(&self, side: &DiffFile<'_>, hides: fn(&[u8]) -> bool) -> bool {
+    fn hides(&self, side: &DiffFile<'_>, hides: &dyn Fn(&[u8]) -> bool) -> bool {
         let blob = self.git.find_blob(side.id());
         !side.id().is_zero() && blob.map_or(true, |blob| hides(blob.content()))
     }

@@ -1,10 +1,37 @@
-//! Which files people are not shown, although they may read what regraft does with them.
+//! Which files and values people are not shown, although they may read what regraft does with them.
 
+use regraft_model::text::SecretValues;
 use serde_json::Value;
+use std::cell::RefCell;
+
+/// A diff without the files that may hold a Secret, and without the secrets in the others. Its readers may have no access to
+/// Git. `diff` asks its argument about both sides of each file.
+pub(super) fn redacted_diff<E>(
+    diff: impl FnOnce(&dyn Fn(&[u8]) -> bool) -> Result<String, E>,
+) -> Result<String, E> {
+    let secrets = RefCell::new(Vec::new());
+    let text = diff(&|bytes| {
+        let is_hidden = may_be_in(bytes);
+        if !is_hidden {
+            secrets.borrow_mut().push(secrets_of(bytes));
+        }
+        is_hidden
+    })?;
+    Ok(SecretValues::union(&secrets.into_inner()).redact(&text))
+}
+
+/// A hunk may begin between the name of a variable and its value, so this reads the whole file.
+fn secrets_of(bytes: &[u8]) -> SecretValues {
+    let (mut documents, problems) = regraft_render::values_of("", bytes);
+    if !problems.is_empty() {
+        documents.push(String::from_utf8_lossy(bytes).into());
+    }
+    SecretValues::recognised_in(&documents)
+}
 
 /// Whether a file may hold a Secret: some object in it is one, or it is neither YAML nor a template of other kinds. A
 /// reference to a Secret by its kind counts too: better to hide too much.
-pub(super) fn may_be_in(bytes: &[u8]) -> bool {
+fn may_be_in(bytes: &[u8]) -> bool {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return true;
     };
@@ -51,6 +78,17 @@ fn is_in(value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_diff_loses_the_secrets_of_its_files_and_keeps_the_rest() {
+        let file = "kind: Pod\nargs:\n- --password\n- quince\nenv:\n- name: DB_PASSWORD\n  value: marmalade\n";
+        let diff = redacted_diff(|hides| {
+            assert!(!hides(file.as_bytes()));
+            Ok::<_, ()>("-- quince\n   value: marmalade\n+image: web:2\n".to_owned())
+        });
+        let expected = "-- [redacted]\n   value: [redacted]\n+image: web:2\n";
+        assert_eq!(diff.unwrap(), expected);
+    }
 
     #[test]
     fn a_secret_is_found_wherever_it_is() {

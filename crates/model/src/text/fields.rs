@@ -1,12 +1,65 @@
 //! Redacts the fields of an object. The name of a field, of a variable, or the flag before an argument tells a secret.
 
 use super::secret_values::NAMING_FIELDS;
-use super::{REDACTED, SecretValues, is_flag, is_sensitive, redact_value};
+use super::{REDACTED, SecretValues, is_flag, is_sensitive, logins, redact, redact_value};
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// Redacts each value of an object by the patterns, and by the values that are known to be secret. Its shape stays.
 pub fn redact_fields(object: &mut Value, secrets: &SecretValues) {
     redact_field("", object, secrets);
+}
+
+/// The texts that [`redact_fields`] hides in a document. With them, the text of its file can be redacted in any layout.
+pub(super) fn secrets_in(document: &Value) -> Vec<String> {
+    let mut shown = document.clone();
+    redact_fields(&mut shown, &SecretValues::default());
+    let mut secrets = Vec::new();
+    collect_hidden(document, &shown, &mut secrets);
+    secrets
+}
+
+fn collect_hidden(value: &Value, shown: &Value, secrets: &mut Vec<String>) {
+    match (value, shown) {
+        (Value::Array(items), Value::Array(shown)) => {
+            for (item, shown) in items.iter().zip(shown) {
+                collect_hidden(item, shown, secrets);
+            }
+        }
+        (Value::Object(fields), Value::Object(shown)) => {
+            for (field, shown) in fields.values().zip(shown.values()) {
+                collect_hidden(field, shown, secrets);
+            }
+        }
+        (Value::Number(number), Value::String(_)) => secrets.push(number.to_string()),
+        (Value::String(text), Value::String(shown)) if text != shown => {
+            if !text.contains('\n') {
+                return secrets.push(hidden_part(text, shown).to_owned());
+            }
+            let kept = BTreeSet::from_iter(shown.lines().map(str::trim));
+            let lines = text.lines().map(str::trim);
+            let changed = lines.filter(|line| !kept.contains(line));
+            secrets.extend(changed.map(|line| hidden_part(line, &redact(line)).to_owned()));
+        }
+        _ => {}
+    }
+}
+
+/// The part of a line from its first secret to its last; the whole line if `shown` does not tell.
+fn hidden_part<'a>(line: &'a str, shown: &str) -> &'a str {
+    let ends = shown.split_once(REDACTED).zip(shown.rsplit_once(REDACTED));
+    let part = ends.and_then(|((start, _), (_, end))| line.strip_prefix(start)?.strip_suffix(end));
+    part.unwrap_or(line)
+}
+
+fn hide_logins(arguments: &mut [Value]) {
+    for index in 0..arguments.len() {
+        let earlier = arguments[..index].iter().rev().map_while(Value::as_str);
+        let word = arguments[index].as_str();
+        if let Some(login) = word.and_then(|word| logins::hidden(word, earlier)) {
+            arguments[index] = login.into();
+        }
+    }
 }
 
 fn redact_field(name: &str, value: &mut Value, secrets: &SecretValues) {
@@ -15,6 +68,7 @@ fn redact_field(name: &str, value: &mut Value, secrets: &SecretValues) {
         Value::String(text) => *text = redact_value(name, &secrets.redact(text)),
         Value::Number(_) if is_sensitive(name) => *value = REDACTED.into(),
         Value::Array(items) => {
+            hide_logins(items);
             let mut owner = name.to_owned();
             for item in items {
                 let text = item.as_str().unwrap_or_default();
@@ -65,5 +119,17 @@ mod tests {
         let mut shown = container(["hunter2", "-dashed", "marmalade"]);
         redact_fields(&mut shown, &SecretValues::from_values(["marmalade"]));
         assert_eq!(shown, container([REDACTED; 3]));
+    }
+
+    #[test]
+    fn the_secrets_of_a_document_are_exactly_what_its_redaction_hides() {
+        let document = json!({
+            "args": ["--password", "first", "-u", "admin:second", "-pthird", "--port", "80"],
+            "env": [{"name": "DB_PASSWORD", "value": "fourth"}, {"name": "MODE", "value": "fast"}],
+            "file": "host=db\npassword=fifth\n",
+            "url": "postgres://app:sixth@db/app",
+        });
+        let expected = ["first", "second", "third", "fourth", "fifth", "app:sixth"];
+        assert_eq!(secrets_in(&document), expected);
     }
 }

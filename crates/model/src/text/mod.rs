@@ -8,6 +8,7 @@
 
 mod fields;
 mod images;
+mod logins;
 mod printable;
 mod repeats;
 mod secret_values;
@@ -26,8 +27,10 @@ const ELLIPSIS: &str = "…";
 /// Digits of a commit id that stay in prose: enough to find the commit, too few to use a token of the same shape.
 const SHORT_ID_CHARS: usize = 12;
 /// Parts of a key that make its value a secret, in lower case without `-` and `_`.
-const SENSITIVE: [&str; 13] = [
+const SENSITIVE: [&str; 15] = [
     "password",
+    "requirepass",
+    "masterauth",
     "passwd",
     "passphrase",
     "pwd",
@@ -321,6 +324,10 @@ impl<'t> Redactor<'t> {
         }
         if word.contains("://") {
             self.url(word);
+            return Expects::Nothing;
+        }
+        if let Some(login) = logins::hidden(word, self.out.rsplit(is_delimiter)) {
+            self.out.push_str(&login);
             return Expects::Nothing;
         }
         if !self.false_port.is_empty() && word.trim_matches([':', '\\']) == self.false_port {

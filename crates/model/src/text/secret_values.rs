@@ -3,9 +3,11 @@
 //! Guarantees: the values stay in memory. [`SecretValues`] cannot be serialised, and its `Debug` shows only their number.
 //! Assumptions: a text may already be on one line, redacted by patterns, or cut with `…`.
 
+use super::fields::secrets_in;
 use super::{ELLIPSIS, REDACTED, is_delimiter, is_sensitive, one_line};
 use crate::Object;
 use data_encoding::{BASE64, BASE64_NOPAD};
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -66,6 +68,13 @@ impl SecretValues {
         Self(Arc::new(spellings.collect()))
     }
 
+    /// The values that patterns recognise in these documents.
+    pub fn recognised_in<'a>(documents: impl IntoIterator<Item = &'a Value>) -> Self {
+        let values = Vec::from_iter(documents.into_iter().flat_map(secrets_in));
+        let long = values.iter().filter(|value| value.len() >= MIN_VALUE_BYTES);
+        Self::from_values(long.map(String::as_str))
+    }
+
     /// The values of all these sets.
     pub fn union<'a>(sets: impl IntoIterator<Item = &'a Self>) -> Self {
         let sets: Vec<&Self> = sets.into_iter().collect();
@@ -89,7 +98,7 @@ impl SecretValues {
             return String::new();
         }
         let cuts: Vec<usize> = text.match_indices(ELLIPSIS).map(|(at, _)| at).collect();
-        let mut hidden: Vec<Range<usize>> = Vec::new();
+        let mut hidden = self.percent_encoded(text);
         for value in self.0.iter() {
             let whole = text.match_indices(value.as_str());
             let whole = whole.map(|(at, _)| at..at + value.len());
@@ -109,6 +118,24 @@ impl SecretValues {
             end = end.max(range.end);
         }
         shown + &text[end..]
+    }
+
+    /// The words that hold a value as a URL would. Programs differ in which characters they escape.
+    fn percent_encoded(&self, text: &str) -> Vec<Range<usize>> {
+        let (mut words, mut start) = (Vec::new(), 0);
+        for piece in text.split_inclusive(is_delimiter) {
+            let word = piece.trim_end_matches(is_delimiter);
+            if word.contains('%') {
+                let plain = percent_decode_str(word).decode_utf8_lossy();
+                let of_form = plain.replace('+', " ");
+                let mut values = self.0.iter().filter(|value| !word.contains(*value));
+                if values.any(|value| plain.contains(value) || of_form.contains(value)) {
+                    words.push(start..start + word.len());
+                }
+            }
+            start += piece.len();
+        }
+        words
     }
 
     /// Redacts the messages and quotes anywhere in a document. Returns whether that changed it.
@@ -270,6 +297,7 @@ mod tests {
         for (value, printed) in [
             ("marmalade", "marmalade"),
             ("marmalade", "bWFybWFsYWRl"),
+            ("qu\"in&ce/jam pot", "qu%22in%26ce/jam+pot"),
             ("quince\n", "quince"),
             ("quince\n", "cXVpbmNlCg=="),
             ("a\"quoted\"word", r#"a\"quoted\"word"#),

@@ -36,6 +36,17 @@ fn values_of_secret_keys_are_redacted() {
 }
 
 #[test]
+fn passwords_on_command_lines_are_redacted() {
+    check("redis --requirepass abc", "redis --requirepass [redacted]");
+    check("curl -u admin:abc x", "curl -u admin:[redacted] x");
+    check("curl --user=admin:abc", "curl --user=admin:[redacted]");
+    check("mysql -uroot -pabc db", "mysql -uroot -p[redacted] db");
+    for harmless in ["docker run --user 1000:1000 -p 80:80", "find . -print"] {
+        check(harmless, harmless);
+    }
+}
+
+#[test]
 fn credentials_in_headers_and_urls_are_redacted() {
     check(
         "Authorization: Bearer abc.def",

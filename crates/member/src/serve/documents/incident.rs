@@ -4,7 +4,7 @@ use crate::serve::member::Member;
 use crate::serve::memos;
 use regraft_api::{IncidentDocument, PullRequestDocument};
 use regraft_engine::pull_requests::pull_memo;
-use regraft_model::id::IncidentId;
+use regraft_model::id::{IncidentId, TargetKey};
 use std::time::Duration;
 
 /// Most suspects that are read; a story names the others by their ids.
@@ -46,9 +46,14 @@ async fn read(member: &Member, document: &mut IncidentDocument) -> Result<(), St
         return Ok(());
     };
     if let Some(plan) = &incident.plan {
-        document.diff = git
+        let mut diff = git
             .diff_text(plan.parent.clone(), plan.commit_edits())
             .await?;
+        for cluster in incident.targets.keys() {
+            let target = TargetKey::new(&incident.application, cluster);
+            diff = member.engine.secret_values(target).await?.redact(&diff);
+        }
+        document.diff = diff;
     }
     for suspect in incident.suspects().iter().take(SUSPECTS_MAX) {
         document

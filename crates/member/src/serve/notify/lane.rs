@@ -225,11 +225,16 @@ impl Lane {
                 story: None,
             });
         };
-        let document = match self.is_refresh(due) {
+        let mut document = match self.is_refresh(due) {
             // A refresh has the words of its first message, and does not ask Git.
             true => document,
             false => documents::explained(member, document, documents::GIT_BOUND).await,
         };
+        // A route may send the message to a team that sees only this application.
+        let incident = &mut document.incident;
+        if let Some(plan) = &mut incident.plan {
+            regraft_remedy::hide_rendered_values(plan, |name| *name == incident.application);
+        }
         Some(Fresh {
             subject: Some(subject),
             story: Some(Story::of(&document)),
