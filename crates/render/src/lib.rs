@@ -78,6 +78,6 @@ pub use sources::{Dependency, Kustomization, dependencies, kustomization, source
 pub use splits::{Backend, Split, may_split, splits};
 pub use wiring::{Wiring, wiring_problems};
 pub use yaml::{
-    Entry, Form, Hint, Layout, Style, Written, YamlBudget, hint, is_json, is_over_budget, spelled,
-    text_of, values, values_of, written,
+    Entry, Form, Hint, Layout, Style, Written, YamlBudget, hint, is_json, is_over_budget,
+    memory_bytes, spelled, text_of, values, values_of, written,
 };

@@ -60,6 +60,16 @@ impl Wiring {
         wiring
     }
 
+    /// About the bytes that it takes in memory.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let objects = self.workloads.iter().chain(&self.services);
+        let hosts: usize = self.named.values().map(BTreeSet::len).sum();
+        let names = self.named.len() + hosts + self.operated.len();
+        let bytes = objects.map(|found| crate::memory_bytes(&found.object.0));
+        bytes.sum::<usize>() + names * size_of::<ObjectKey>()
+    }
+
     fn add(&mut self, found: &RenderedObject) {
         let object = &found.object;
         match (object.group(), object.kind()) {

@@ -5,6 +5,7 @@
 
 use super::problem;
 use regraft_model::{Location, Problem};
+use serde_json::Value;
 
 const MIB: usize = 1024 * 1024;
 /// Most values, aliases expanded: far above the largest applications.
@@ -60,6 +61,21 @@ pub(crate) enum Excess {
 #[must_use]
 pub fn is_over_budget(problem: &Problem) -> bool {
     matches!(problem.reason.as_str(), TOO_MANY_VALUES | TOO_MANY_ERRORS)
+}
+
+/// The bytes that a value takes in memory, as a [`YamlBudget`] counts them.
+#[must_use]
+pub fn memory_bytes(value: &Value) -> usize {
+    match value {
+        Value::String(text) => Size::of_scalar(text).bytes,
+        Value::Array(items) => Size::LIST.bytes + items.iter().map(memory_bytes).sum::<usize>(),
+        Value::Object(fields) => {
+            let entry =
+                |(key, value): (&String, _)| Size::of_scalar(key).bytes + memory_bytes(value);
+            Size::MAP.bytes + fields.iter().map(entry).sum::<usize>()
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) => VALUE_BYTES,
+    }
 }
 
 impl Default for YamlBudget {

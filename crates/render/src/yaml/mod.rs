@@ -17,7 +17,7 @@ mod text;
 mod written;
 
 pub(crate) use budget::{Excess, MAX_ERRORS};
-pub use budget::{YamlBudget, is_over_budget};
+pub use budget::{YamlBudget, is_over_budget, memory_bytes};
 use builder::Builder;
 pub use hint::{Hint, hint};
 pub(crate) use hint::{OUTPUT_OF_HELM, is_template};

@@ -262,8 +262,9 @@ fn forge(
         + &document("Cluster", "near", "")
         + &document("Cluster", "far", "");
     for (name, cluster, mode) in applications {
-        let spec =
-            format!("path: apps/{name}, namespace: default, clusters: [{cluster}], mode: {mode}");
+        let spec = format!(
+            "path: apps/{name}, namespace: default, createNamespace: true, clusters: [{cluster}], mode: {mode}"
+        );
         fleet += &document("Application", name, &spec);
         clone.write(&manifest(name), &deployment(name)).unwrap();
     }

@@ -130,20 +130,27 @@ fn tracked(view: &View, proposed: &Application) -> Result<Tracked, &'static str>
         .map(|it| &it.fleet);
     let found = fleet.and_then(|it| Some((it, it.applications.get(&proposed.name)?)));
     let (fleet, application) = found.ok_or("regraft does not dry-run a new application")?;
+    // The state does not record `createNamespace`, and a dry run creates nothing.
+    let mut application = application.clone();
+    let creates_namespace = &proposed.access.creates_namespace;
+    application
+        .access
+        .creates_namespace
+        .clone_from(creates_namespace);
     if application.access != proposed.access {
         return Err(
             "regraft does not dry-run an application whose service account or allow-lists change",
         );
     }
     let clusters = fleet
-        .active_clusters(application)
+        .active_clusters(&application)
         .filter(|it| proposed.clusters.contains(it));
     let clusters =
         clusters.filter_map(|it| Some((it.clone(), fleet.clusters.get(it)?.credentials.clone())));
     Ok(Tracked {
         installation: view.installation.clone().unwrap_or_default(),
-        application: application.clone(),
         clusters: clusters.collect(),
+        application,
     })
 }
 

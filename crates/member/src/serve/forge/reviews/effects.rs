@@ -105,6 +105,12 @@ impl Difference {
         })
     }
 
+    /// About the bytes that it takes in memory.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let objects = self.effect.objects.iter();
+        objects.map(|it| it.object.len() + it.diff.len()).sum()
+    }
+
     /// It names only the callers from the same repository. Others may belong to another team.
     pub(super) fn with_callers(mut self, view: &View) -> Effect {
         let statuses = view.statuses.values().filter(|status| {

@@ -18,7 +18,8 @@ use regraft_model::text::counted;
 use regraft_model::version::{Artifact, Version};
 use regraft_process::{clock, failure};
 use regraft_render::{
-    Rendered, RenderedObject, Wiring, checked_manifests, configuration, wiring_problems,
+    Rendered, RenderedObject, Wiring, checked_manifests, configuration, memory_bytes,
+    wiring_problems,
 };
 use regraft_repo::{Error, Fetched, Repository};
 use std::collections::BTreeSet;
@@ -28,6 +29,8 @@ use std::time::Duration;
 const BUILD_BOUND: Duration = Duration::from_secs(60);
 /// Changed applications that are kept for a dry run.
 const CHANGES_MAX: usize = 20;
+/// The memory of all that a review keeps of its applications. Each of them may be as large, and a pull request may have hundreds.
+const KEPT_BYTES_MAX: usize = 192 << 20;
 /// Mistakes that are kept; a comment has room for fewer.
 const FINDINGS_MAX: usize = 200;
 /// The text that stands for an encrypted value in a build without keys.
@@ -47,6 +50,7 @@ pub(super) struct Examined {
     /// The wiring of the compared applications, at the base and at the head.
     before: Vec<Wiring>,
     after: Vec<Wiring>,
+    kept_bytes: usize,
 }
 
 /// An application whose objects change.
@@ -188,19 +192,17 @@ impl Examined {
         {
             if let Ok(unchanged) = head.render(reader, application) {
                 let wiring = Wiring::of(application, &unchanged);
-                self.before.push(wiring.clone());
-                self.after.push(wiring);
+                self.keep_wiring(application, Some(wiring.clone()), Some(wiring));
             }
             return Ok(());
         }
         let after = head.render(reader, application)?;
-        self.after.push(Wiring::of(application, &after));
         let rendered = before
             .map(|before| base.render(reader, before))
             .transpose()?;
         let both = before.zip(rendered.as_ref());
-        self.before
-            .extend(both.map(|(before, rendered)| Wiring::of(before, rendered)));
+        let old = both.map(|(before, rendered)| Wiring::of(before, rendered));
+        self.keep_wiring(application, old, Some(Wiring::of(application, &after)));
         // The objects of a broken file are not deleted.
         if errors(&after.problems).count()
             <= rendered
@@ -282,7 +284,33 @@ impl Examined {
             )
         });
         self.versions.extend(&new - &old);
-        self.differences.extend(differences(before, after));
+        let Some((application, _)) = after.or(before) else {
+            return;
+        };
+        let differences = differences(before, after);
+        if self.has_room(differences.iter().map(Difference::memory_bytes).sum()) {
+            self.differences.extend(differences);
+        } else {
+            self.skip(application, &too_large("show its effect"));
+        }
+    }
+
+    fn keep_wiring(&mut self, application: &Application, old: Option<Wiring>, new: Option<Wiring>) {
+        if self.has_room(old.iter().chain(&new).map(Wiring::memory_bytes).sum()) {
+            self.before.extend(old);
+            self.after.extend(new);
+        } else {
+            self.skip(application, &too_large("check its references"));
+        }
+    }
+
+    /// Takes so many bytes of the review's memory, if they are left.
+    fn has_room(&mut self, bytes: usize) -> bool {
+        let has_room = self.kept_bytes + bytes <= KEPT_BYTES_MAX;
+        if has_room {
+            self.kept_bytes += bytes;
+        }
+        has_room
     }
 
     /// After a mistake in the configuration, a missing application is not a deleted one.
@@ -302,7 +330,7 @@ impl Examined {
         });
         for application in deleted {
             if let Ok(rendered) = base.render(reader, application) {
-                self.before.push(Wiring::of(application, &rendered));
+                self.keep_wiring(application, Some(Wiring::of(application, &rendered)), None);
                 self.note_effect(Some((application, &rendered)), None);
             }
         }
@@ -354,7 +382,7 @@ impl Examined {
             let is_unreal = has_placeholders && object.0.to_string().contains(PLACEHOLDER);
             known.get(&key) != Some(&object) && key.kind != "Secret" && !is_unreal
         };
-        let changed: Vec<RenderedObject> = after.objects.iter().filter(is_sent).cloned().collect();
+        let changed = Vec::from_iter(after.objects.iter().filter(is_sent));
         if changed.is_empty() {
             return;
         }
@@ -364,6 +392,12 @@ impl Examined {
                 application.name
             ));
         }
+        let kept = after.objects.iter().chain(changed.iter().copied());
+        if !self.has_room(kept.map(|it| memory_bytes(&it.object.0)).sum()) {
+            let line = format!("{}: {}", application.name, too_large("dry-run it"));
+            return self.without_dry_run.push(line);
+        }
+        let changed = changed.into_iter().cloned().collect();
         self.changes.push(Change {
             application: application.clone(),
             objects: after.objects.into_iter().map(|it| it.object).collect(),
@@ -425,6 +459,13 @@ impl Side {
             Err(error) => Err(error),
         }
     }
+}
+
+fn too_large(task: &str) -> String {
+    let limit = KEPT_BYTES_MAX >> 20;
+    format!(
+        "regraft cannot {task}, because the applications take more than {limit} MiB of memory together"
+    )
 }
 
 /// Whether a branch changes a file of another tool's application.

@@ -99,6 +99,20 @@ fn examined(files: &[(&str, &str)]) -> Examined {
 }
 
 #[test]
+fn a_review_keeps_no_more_of_many_applications_than_of_one_large_one() {
+    let start = "---\napiVersion: regraft.dev/v1alpha1\nkind: Application\nmetadata:";
+    let many = String::from_iter((0..10).map(|number| {
+        format!("{start} {{name: a{number}}}\nspec: {{path: big, namespace: a{number}, clusters: [eu]}}\n")
+    }));
+    let big = format!("{MAP}x: [{}]\n", "{a: b},".repeat(20_000));
+    let found = examined(&[(".regraft/many.yaml", &many), ("big/map.yaml", &big)]);
+    let left_out = found.without_dry_run.len();
+    assert!((1..9).contains(&left_out), "{:?}", found.review);
+    assert_eq!(found.changes.len() + left_out, 10);
+    assert!(found.without_dry_run[0].contains("192 MiB"));
+}
+
+#[test]
 fn the_effect_begins_with_deletions_and_shows_no_secret() {
     let secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: c}\nstringData: {a: hunter2}\n";
     let job = JOB.replace(
