@@ -66,14 +66,18 @@ impl SicknessDocument {
         let own = view
             .sicknesses()
             .filter(|sickness| sickness.member == member);
-        own.map(|sickness| Self {
-            ability: sickness.ability.kind,
-            subject: sickness.ability.subject.clone(),
-            since: sickness.since,
-            message: format!("cannot {}: {}", sickness.ability, sickness.cause),
-            next: sickness.ability.next_action().to_owned(),
-        })
-        .collect()
+        let own = Vec::from_iter(own);
+        // A fetch writes to the disk, so a full one explains the other failures.
+        let disk = own.iter().find(|it| it.ability.kind == AbilityKind::Disk);
+        own.iter()
+            .map(|sickness| Self {
+                ability: sickness.ability.kind,
+                subject: sickness.ability.subject.clone(),
+                since: sickness.since,
+                message: format!("cannot {}: {}", sickness.ability, sickness.cause),
+                next: disk.unwrap_or(sickness).ability.next_action().to_owned(),
+            })
+            .collect()
     }
 }
 

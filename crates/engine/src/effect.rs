@@ -271,6 +271,13 @@ pub enum Probe {
         /// The source.
         spec: MetricsSpec,
     },
+    /// Get a current sample from that source.
+    Samples {
+        /// Cluster.
+        cluster: ClusterName,
+        /// The source.
+        spec: MetricsSpec,
+    },
 }
 
 impl Probe {
@@ -283,6 +290,7 @@ impl Probe {
             Self::Push(repository) => Ability::new(AbilityKind::Push, repository),
             Self::GitHost(repository) => Ability::new(AbilityKind::GitHost, repository),
             Self::Metrics { cluster, .. } => Ability::new(AbilityKind::Metrics, cluster),
+            Self::Samples { cluster, .. } => Ability::new(AbilityKind::Samples, cluster),
         }
     }
 }

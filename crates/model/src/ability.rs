@@ -22,6 +22,8 @@ words! {
         GitHost => "git-host",
         /// Get the metrics of a cluster.
         Metrics => "metrics",
+        /// Get current samples from that source. A replica that has stopped scraping still answers.
+        Samples => "samples",
     }
 }
 
@@ -89,6 +91,9 @@ impl Ability {
             AbilityKind::Metrics => {
                 "check the network path between the member and the metrics source, and the member's credentials for it"
             }
+            AbilityKind::Samples => {
+                "check the replica or the cache of the metrics source that this member reads"
+            }
         }
     }
 }
@@ -103,6 +108,7 @@ impl fmt::Display for Ability {
             AbilityKind::Push => write!(f, "push to the repository {subject}"),
             AbilityKind::GitHost => write!(f, "call the Git host's API for {subject}"),
             AbilityKind::Metrics => write!(f, "read the metrics of {subject}"),
+            AbilityKind::Samples => write!(f, "get current metrics of {subject}"),
         }
     }
 }

@@ -170,7 +170,7 @@ export type AnyDocument =
   | Version
   | VersionChange
   | Via;
-export type AbilityKind = "disk" | "cluster" | "fetch" | "push" | "git-host" | "metrics";
+export type AbilityKind = "disk" | "cluster" | "fetch" | "push" | "git-host" | "metrics" | "samples";
 export type Answer =
   | "passed"
   | {

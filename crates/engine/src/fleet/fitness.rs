@@ -105,7 +105,7 @@ impl<'a> Fitness<'a> {
         let needs = doubted.filter(|ability| match ability.kind {
             AbilityKind::Disk | AbilityKind::Fetch | AbilityKind::GitHost => true,
             AbilityKind::Cluster => hubs.iter().any(|hub| hub.as_str() == ability.subject),
-            AbilityKind::Push | AbilityKind::Metrics => false,
+            AbilityKind::Push | AbilityKind::Metrics | AbilityKind::Samples => false,
         });
         self.successors(self.state.member, &Vec::from_iter(needs.cloned()))
     }
@@ -118,6 +118,7 @@ impl<'a> Fitness<'a> {
             Ability::DISK,
             Ability::new(AbilityKind::Cluster, &target.cluster),
             Ability::new(AbilityKind::Metrics, &target.cluster),
+            Ability::new(AbilityKind::Samples, &target.cluster),
         ];
         if let Some(application) = self.sources.application(&target.application) {
             needs.push(Ability::new(AbilityKind::Fetch, &application.repository));

@@ -134,6 +134,12 @@ impl Readings {
         self.had_resources && self.is_empty()
     }
 
+    /// Whether the source has had series, and its newest answer has no sample of the last two intervals.
+    pub(crate) fn has_only_old_samples(&self) -> bool {
+        let due = self.newest_sample.plus(self.interval).plus(self.interval);
+        self.had_series_at.is_some() && (self.is_empty() || self.answered_at > Some(due))
+    }
+
     /// Whether the source still answers, and has nothing newer than this time.
     pub(crate) fn ends_at(&self, at: Timestamp) -> bool {
         !self.is_empty() && self.newest_sample <= at

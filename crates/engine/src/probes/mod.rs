@@ -188,6 +188,7 @@ impl Prober {
         self.resume(state, now);
         self.suspect_stalled(now);
         self.suspect_unseen_clusters(facts);
+        self.suspect_old_samples(facts);
         self.suspect_routinely(facts);
         self.suspect_unconfigured(facts);
         for report in state.ability_reports() {
@@ -275,6 +276,15 @@ impl Prober {
         }
     }
 
+    /// Suspects the sources that answer this member without the request rates that they used to have, or with old ones.
+    fn suspect_old_samples(&mut self, facts: Facts<'_>) {
+        for (cluster, measured) in &facts.metrics.measured {
+            if measured.problem.is_empty() && measured.readings.has_only_old_samples() {
+                self.suspect(Ability::new(AbilityKind::Samples, cluster));
+            }
+        }
+    }
+
     fn suspect_routinely(&mut self, facts: Facts<'_>) {
         let (sources, now) = (facts.sources, facts.now);
         if facts.state.is_leader() {
@@ -343,7 +353,7 @@ impl Prober {
                 AbilityKind::Cluster => {
                     assigned.contains(&cluster()) || sources.alongside.hubs.contains(&cluster())
                 }
-                AbilityKind::Metrics => assigned.contains(&cluster()),
+                AbilityKind::Metrics | AbilityKind::Samples => assigned.contains(&cluster()),
                 AbilityKind::Fetch | AbilityKind::GitHost => is_tracked,
                 // Credentials that may only read are enough for most installations, as long as all members have the same.
                 AbilityKind::Push => {
@@ -480,6 +490,10 @@ fn probe_of(facts: Facts<'_>, ability: &Ability) -> Probe {
         AbilityKind::Fetch => Probe::Fetch(name.into()),
         AbilityKind::Push => Probe::Push(name.into()),
         AbilityKind::GitHost => Probe::GitHost(name.into()),
+        AbilityKind::Samples => Probe::Samples {
+            cluster: name.into(),
+            spec: facts.sources.metrics_of(&name.into()),
+        },
         AbilityKind::Metrics => Probe::Metrics {
             cluster: name.into(),
             spec: facts.sources.metrics_of(&name.into()),

@@ -471,7 +471,11 @@ impl Worker {
                 let _ = reply.send(text.map_err(|error| failure::chain(&error)));
                 return;
             }
-            Work::Probe { access, reply } => return drop(reply.send(self.probe(access))),
+            Work::Probe {
+                access,
+                head,
+                reply,
+            } => return drop(reply.send(self.probe(access, head.as_ref()))),
             Work::Replay(replay) => return self.replay(replay),
             Work::TrialPush { request, reply } => {
                 return drop(reply.send(self.trial_push(*request)));
@@ -632,7 +636,7 @@ impl Worker {
 
     fn diff_text(&mut self, parent: &Revision, edits: &[Edit]) -> Result<String, Error> {
         self.ensure(parent)?;
-        self.repository.diff_text(parent, edits, secret::may_be_in)
+        secret::redacted_diff(|hides| self.repository.diff_text(parent, edits, hides))
     }
 
     fn ensure(&mut self, revision: &Revision) -> Result<(), Error> {

@@ -3,6 +3,7 @@
 mod outside;
 
 use crate::scenarios::shop::{Shop, manifest};
+use crate::scenarios::storefront::{MetricsFault, Storefront};
 use crate::world::git::{Answers, Remote};
 use crate::world::{CONFIGURATION, FIRST, REPOSITORY, SECOND, World, assert_contains, target};
 use outside::{CAUSE, ME, Outside, PEERS, fail_probe, report, report_sick};
@@ -87,6 +88,21 @@ fn a_member_that_alone_cannot_read_the_metrics_of_a_cluster_loses_its_target_the
     outside.pass(&mut world, 20);
     assert_eq!(sicknesses(&world), [(ME, metrics)]);
     assert_ne!(holder(&world), ME);
+}
+
+#[test]
+fn a_member_that_alone_gets_empty_or_old_metrics_loses_its_targets_there() {
+    for fault in [MetricsFault::Empty, MetricsFault::Stale] {
+        let samples = Ability::new(AbilityKind::Samples, &"eu");
+        let (mut shop, mut outside) = (Storefront::open(), Outside::lacking(samples.clone()));
+        shop.members = 3;
+        shop.metrics_fault = Some(fault);
+        shop.pass(240);
+        outside.pass(&mut shop, 80);
+        assert_eq!(sicknesses(&shop), [(ME, samples)], "{fault:?}");
+        let mut holders = shop.view().assignments.values().map(|it| it.member);
+        assert!(holders.all(|holder| holder != ME), "{fault:?}");
+    }
 }
 
 #[test]

@@ -49,6 +49,7 @@ pub(in crate::serve) enum Work {
     },
     Probe {
         access: super::Access,
+        head: Option<Revision>,
         reply: oneshot::Sender<Result<(), String>>,
     },
     /// For people: the unified diff of a plan.

@@ -118,19 +118,25 @@ async fn attempt(
         Probe::Push(repository) => git(member, &repository, Access::Push).await,
         Probe::GitHost(repository) => in_time(git_host(member, &repository)).await,
         Probe::Metrics { cluster, spec } => member.meter.probe(&cluster, &spec).await,
+        Probe::Samples { spec, .. } => member.meter.probe_samples(&spec).await,
     };
     (ability, outcome)
 }
 
 async fn git(member: &Member, name: &RepositoryName, access: Access) -> Result<(), String> {
     let git = member.git.get(name).ok_or_else(|| unconfigured(name))?;
-    git.probe(access).await
+    let head = member
+        .replica
+        .read(|read| regraft_state::view::head(read, name));
+    let head = head.ok().and_then(Result::ok).flatten();
+    git.probe(access, head.map(|head| head.revision)).await
 }
 
 async fn git_host(member: &Member, name: &RepositoryName) -> Result<(), String> {
     let git = member.git.get(name).ok_or_else(|| unconfigured(name))?;
     let settings = git.config.forge.clone();
-    let settings = settings.ok_or("its configuration has no `forge` for the repository")?;
+    let settings =
+        settings.ok_or("its configuration names no Git host (`forge`) for the repository")?;
     let branch = git.config.branch.clone();
     let call = move || match settings.client().protection(branch.as_str()) {
         Err(error) if is_out_of_reach(&error) => Err(failure::chain(&error)),

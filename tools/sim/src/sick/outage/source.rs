@@ -136,8 +136,11 @@ impl World {
         let cluster = self.clusters[HIT].name.clone();
         let in_cluster = |kind| illness(Ability::new(kind, &cluster));
         match (case.source, case.defect) {
-            // The source answers, so probes pass.
-            (Source::Metrics, Defect::Empty | Defect::Stale) | (Source::Git, Defect::Stale) => {}
+            (Source::Metrics, Defect::Empty | Defect::Stale) => {
+                self.fall_ill(in_cluster(AbilityKind::Samples));
+            }
+            // Whether its probes fail depends on the recorded head.
+            (Source::Git, Defect::Stale) => {}
             (Source::Metrics, _) => self.fall_ill(in_cluster(AbilityKind::Metrics)),
             (Source::Git, _) => self.fall_ill(illness(of_repository(AbilityKind::Fetch))),
             (Source::Disk, _) => self.fall_ill(illness(Ability::DISK)),

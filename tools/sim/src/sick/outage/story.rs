@@ -1,7 +1,7 @@
 //! Waits until everything is verified, brings the outage and the release, and ends the world once nothing more can be learned.
 
 use super::{Outage, Scope};
-use crate::check::{CLOCKS_APART_MS, is_settled};
+use crate::check::CLOCKS_APART_MS;
 use crate::content::Flavour;
 use crate::people::Deed;
 use crate::sick::RELEASED;
