@@ -92,6 +92,9 @@ pub struct SightRecord {
     /// The sources that an operator has retired, and that have given no evidence since. Retired metrics leave `measured` instead.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub retired: Vec<EvidenceSource>,
+    /// How the unverified release failed while regraft had no metrics, as a clause for people. That failure is over.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missed_failure: Option<String>,
     /// The failures that regraft was watching when it lost sight of the pods. Absent once it sees them again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub interruption: Option<Interruption>,
@@ -181,6 +184,14 @@ impl BlindSpot {
     #[must_use]
     pub fn hides(&self, workload: &ObjectKey) -> bool {
         self.workloads.is_empty() || self.workloads.contains(workload)
+    }
+}
+
+impl TargetStatus {
+    /// How its unverified release failed while regraft had no metrics, as a clause for people.
+    #[must_use]
+    pub fn missed_failure(&self) -> Option<&str> {
+        self.sight_record.as_ref()?.missed_failure.as_deref()
     }
 }
 

@@ -19,11 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Longest key of a fault. PagerDuty takes 255 characters for the key and the trio's name.
 const KEY_CHARS_MAX: usize = 160;
 /// The kinds that follow from statuses.
-const OF_TARGETS: [Kind; 4] = [
+const OF_TARGETS: [Kind; 5] = [
     Kind::ClusterChanged,
     Kind::HookFailed,
     Kind::HeldFailure,
     Kind::BadVersion,
+    Kind::MissedFailure,
 ];
 
 /// A page of one member, such as a command that is too large.
@@ -61,7 +62,7 @@ impl MemberFault {
     }
 }
 
-/// One page for each changed cluster, and one for each application with a failed hook, a held failure or a bad version.
+/// One page for each changed cluster, and one for each application with a failed hook, a held or missed failure, or a bad version.
 pub(crate) fn of_targets(view: &View, known: &Known, now: Timestamp) -> Vec<Subject> {
     let mut pages: BTreeMap<String, Subject> = BTreeMap::new();
     for status in view.statuses.values() {
@@ -130,6 +131,10 @@ fn shown(view: &View, status: &TargetStatus, kind: Kind, now: Timestamp) -> Opti
                 .find_map(|change| view.bad_version(&change.to))?;
             Some(mark.for_anybody().to_string())
         }
+        Kind::MissedFailure => Some(format!(
+            "{}. The failure is over, and regraft verifies the release an hour after that return.",
+            status.missed_failure()?
+        )),
         Kind::HeldFailure if !status.troubles.is_empty() => {
             let why = view.why_unattended(status)?;
             let confirm_for = view
@@ -184,6 +189,13 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
                 "someone should read `regraft history {name}`, and revert the commit unless the cause is fixed."
             ),
         ),
+        Kind::MissedFailure => (
+            format!("missed/{name}"),
+            format!("A release of {name} failed while regraft had no metrics"),
+            format!(
+                "someone should find the cause, and run `regraft rollback {name}` if it was the release."
+            ),
+        ),
         Kind::HookFailed => (
             format!("hook/{name}"),
             format!("A hook of {name} failed"),
@@ -214,7 +226,8 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
         let application = view.application(name);
         page.about.application = Some(name.to_string());
         page.about.namespace = application.map(|it| it.namespace.clone());
-        if kind == Kind::BadVersion || application.is_some_and(|it| it.mode == Mode::Observe) {
+        let is_warning = matches!(kind, Kind::BadVersion | Kind::MissedFailure);
+        if is_warning || application.is_some_and(|it| it.mode == Mode::Observe) {
             (page.severity, page.peak) = (Severity::Warning, Severity::Warning);
         }
     }

@@ -89,6 +89,8 @@ words! {
         MemberFault => "RegraftMemberFault",
         /// A source of evidence that regraft had gives none; since format 6.
         BlindSpot => "RegraftBlindSpot",
+        /// A release failed for a while when regraft had no metrics; since format 6.
+        MissedFailure => "RegraftMissedFailure",
         /// A member cannot do what its peers can.
         SickMember => "RegraftSickMember",
         /// `regraft notify test`.

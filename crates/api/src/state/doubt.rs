@@ -2,8 +2,10 @@
 
 use super::harm::{findings_about, own_harmful, owner};
 use super::{Reason, TargetState};
+use crate::situation::in_present_tense;
 use crate::unresolved::{Unresolved, unresolved_in};
 use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::impact::{ImpactKind, ImpactStage};
 use regraft_model::sight::BlindSpot;
 use regraft_model::text::quoted;
 use regraft_model::{Finding, Health, Incident, TargetKey, Timestamp, WorkloadKind};
@@ -81,8 +83,26 @@ pub(super) fn unjudged_release(status: &TargetStatus) -> Option<(TargetState, Re
     let is_green =
         TargetState::of_objects(status.sync.state, status.health) == TargetState::Healthy;
     let was_hidden = status.applied.as_ref()?.at <= back_at && status.verified != status.applied;
-    let text = "the metrics are back, and regraft is still verifying the release that they hid";
+    let text = status
+        .missed_failure()
+        .unwrap_or("regraft is still verifying the release, because it had no metrics for a while");
     (is_green && was_hidden).then(|| (TargetState::Progressing, Reason::new(quoted(text), back_at)))
+}
+
+/// Requests have begun to fail, and it is too early to tell that from a blip.
+pub(super) fn beginning_harm(status: &TargetStatus) -> Option<(TargetState, Reason)> {
+    if TargetState::of_objects(status.sync.state, status.health) != TargetState::Healthy {
+        return None;
+    }
+    status.traffic.services.iter().find_map(|service| {
+        let impact = service.impact.as_ref()?;
+        let is_new = impact.stage == ImpactStage::Beginning && impact.kind == ImpactKind::Errors;
+        is_new.then(|| {
+            let (name, harm) = (&service.workload.name, in_present_tense(impact));
+            let text = quoted(&format!("{name}, not confirmed yet: {harm}"));
+            (TargetState::Progressing, Reason::new(text, impact.since))
+        })
+    })
 }
 
 /// A pod that crashes in a loop is ready now and then, which makes its objects healthy before any incident has opened.

@@ -158,6 +158,7 @@ impl<'a> TargetStates<'a> {
         }
         let recovery = doubt::unconfirmed_recovery(view, incidents, status);
         let doubt = recovery
+            .or_else(|| doubt::beginning_harm(status))
             .or_else(|| doubt::unconfirmed_failure(status))
             .or_else(|| doubt::unjudged_release(status));
         match doubt {

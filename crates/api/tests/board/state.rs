@@ -147,18 +147,18 @@ fn a_target_whose_requests_fail_is_failing_and_comes_first() {
 }
 
 #[test]
-fn a_doubtful_impact_counts_only_with_an_incident_and_a_fading_one_never() {
+fn a_doubtful_impact_is_a_failure_only_with_an_incident_and_a_fading_one_never() {
     use ImpactKind::{Errors, LostTraffic};
     use ImpactStage::{Beginning, Confirmed, Ending};
     use TargetState::{Failing, Healthy, Progressing};
-    for (now, with_incident) in [
-        (Some(impact(Errors, Beginning)), Failing),
-        (Some(impact(LostTraffic, Confirmed)), Failing),
-        (Some(impact(Errors, Ending)), Progressing),
-        (None, Healthy),
+    for (now, alone, with_incident) in [
+        (Some(impact(Errors, Beginning)), Progressing, Failing),
+        (Some(impact(LostTraffic, Confirmed)), Healthy, Failing),
+        (Some(impact(Errors, Ending)), Healthy, Progressing),
+        (None, Healthy, Healthy),
     ] {
         let mut view = fleet_with(now);
-        check(&view, Healthy, "");
+        check(&view, alone, "");
         add_outage(&mut view, "shop-5", None);
         check(&view, with_incident, "");
     }

@@ -11,6 +11,7 @@ mod figures;
 mod health;
 mod hook;
 mod interruption;
+mod missed;
 mod nodes;
 mod notices;
 mod objects;

@@ -55,7 +55,8 @@ pub(super) fn include_other_cluster(target: Target<'_>) -> bool {
     clusters.any(|(name, other)| *name != target.key.cluster && own.includes(&other.metrics))
 }
 
-fn counted(target: Target<'_>, key: &ObjectKey, since: Timestamp) -> Option<(f64, f64)> {
+/// The same by the counts alone.
+pub(super) fn counted(target: Target<'_>, key: &ObjectKey, since: Timestamp) -> Option<(f64, f64)> {
     let (measured, period) = (target.measured?, since..Timestamp(target.now.0 + 1));
     let probes = measured.monitor.probes(key, &period);
     let probes = probes.unwrap_or_else(|| probe_rates(target, key).into());

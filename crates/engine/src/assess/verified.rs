@@ -64,6 +64,9 @@ pub(super) fn verify_revision(
     if is_in_doubt(target, status) || super::checks::await_pass(target, status, seen_since) {
         return Some(target.now.plus(RECHECK_AFTER));
     }
+    if let Some(until) = super::missed::hold(target, status) {
+        return Some(until);
+    }
     let unverified = left_unverified(target.now, rendered, target.state, status)?;
     let mut inputs = rendered.verified_inputs();
     inputs.retain(|key, _| !unverified.contains(key));

@@ -81,6 +81,7 @@ impl Step<'_> {
             });
             let Some((_, why)) = refused else {
                 wait.awaited = format!("the Git host to merge {proposal}");
+                wait.way_out = "merge it yourself".to_owned();
                 return (!is_permitted).then(|| waiting_step(StepReason::Merging, wait, vec![]));
             };
             wait.reason = why;

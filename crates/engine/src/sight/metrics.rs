@@ -161,6 +161,13 @@ impl<'a> MetricsScene<'a> {
         if series.read_at > series.sampled_at.plus(self.target.patience()) {
             return Some(series.sampled_at);
         }
+        // Only a new sample ends staleness, whichever sign has shown it.
+        let known = self.known.filter(|known| known.hides(workload));
+        if let Some(known) = known.filter(|known| known.fault == SourceFault::Stale)
+            && series.sampled_at <= known.since.plus(self.window)
+        {
+            return Some(known.since);
+        }
         // A rate has the time of its query, and outlasts its last scrape by a window. Only the raw counts show that scrape.
         let counters = &self.measured.counters;
         let scraped_at = counters.unscraped_since(workload, self.tolerance)?;

@@ -92,6 +92,9 @@ impl SourceTracker {
             return;
         }
         let mut record = gap::recall(target, before);
+        record
+            .missed_failure
+            .take_if(|_| before.applied != status.applied);
         let mut spots = Vec::new();
         if is_attended(target, status) {
             let losses = [

@@ -156,6 +156,33 @@ fn a_release_is_good_only_by_the_requests_of_users() {
 }
 
 #[test]
+fn a_release_that_failed_only_while_the_metrics_were_lost_waits_for_an_hour() {
+    let well = [successes(Requester::User, 5.0)];
+    for (count, has_failed) in [(Count::Succeeded, false), (Count::Failed, true)] {
+        let mut staging = Staging::new(Source::Counts);
+        staging.serve(10, &well);
+        staging.world.push(&[web(2)]);
+        staging.world.settle("web");
+        for answers in [[(Requester::User, count, 5.0)], well] {
+            for _ in 0..4 {
+                staging.world.wait(60);
+                let refusal = Err("connection refused".to_owned());
+                staging.world.measure(Moment::Now, refusal);
+                // The edge reads these from the history, once the source is back.
+                staging.send_counts(&answers);
+            }
+        }
+        staging.serve(15, &well);
+        let key = TargetKey::new(&"web".into(), &"eu".into());
+        let missed = staging.world.view().statuses[&key].missed_failure();
+        assert_eq!(missed.is_some(), has_failed, "{missed:?}");
+        assert_eq!(staging.newest("web").result.is_verified(), !has_failed);
+        staging.serve(50, &well);
+        assert_eq!(staging.newest("web").result, ReleaseVerdict::Good);
+    }
+}
+
+#[test]
 fn the_probes_of_a_caller_say_nothing_about_its_database() {
     for (users, expected) in [
         (0.0, ReleaseVerdict::TooLittleTraffic),

@@ -1,8 +1,7 @@
 //! The repository or the API server is lost while a release waits for its verdict.
 
-use super::{blind_spots, is_verified, pages, status, verdict};
+use super::{blind_spots, is_verified, pages, verdict};
 use crate::scenarios::services::{Services, server};
-use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::cluster::{Rollouts, ready};
 use crate::world::git::{Answers, FLEET, Remote};
 use crate::world::{REPOSITORY, UID};
@@ -119,23 +118,29 @@ fn a_release_waits_while_the_watch_of_its_pods_is_out_of_date() {
 /// The seconds from the cluster's return to the incident. A release has crashed for 90 s before the break, and the member
 /// restarts in it, so only the replicated state can tell.
 fn seconds_to_confirm_after(break_s: i64) -> i64 {
-    let mut shop = Storefront::open();
-    shop.crashing_images.push("cart:2");
-    shop.commit("cart", manifest("cart", "2"));
-    shop.pass(90);
-    let rollouts = shop.cluster.rollouts.take();
+    let mut world = Services::of(&[("web", server("web", 1, ""))]);
+    world.git.commit("Confirm for longer", |files| {
+        let text = files[FLEET].replace("confirmFor: 5s", "confirmFor: 2m");
+        files.insert(FLEET.to_owned(), text);
+    });
+    world.push(&[("web", server("web", 2, ""))]);
+    world.crash("web", "no database");
+    world.wait(90);
+    world.cluster.rollouts = None;
     let reason = "connection refused".to_owned();
-    shop.cluster_event(ClusterEvent::Lost { reason });
-    shop.wait(break_s);
-    shop.restart();
-    shop.cluster.rollouts = rollouts;
-    shop.connect();
-    shop.seconds_until(|shop| !status(shop, "cart").findings.is_empty())
+    world.cluster_event(ClusterEvent::Lost { reason });
+    world.wait(break_s);
+    world.restart();
+    let has_incident = |_: &i64| {
+        world.wait(1);
+        !world.incidents().is_empty()
+    };
+    (1..300).find(has_incident).unwrap()
 }
 
 #[test]
 fn a_confirmation_goes_on_after_a_short_loss_of_the_cluster_and_starts_again_after_a_long_one() {
     let [short, long] = [40, 130].map(seconds_to_confirm_after);
-    assert!((20..=40).contains(&short), "{short} s");
+    assert!((30..=50).contains(&short), "{short} s");
     assert!(long >= 120, "{long} s");
 }

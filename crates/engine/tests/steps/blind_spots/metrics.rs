@@ -246,7 +246,7 @@ fn a_service_that_loses_its_own_metrics_is_seen_as_long_as_a_caller_is_measured(
 #[test]
 fn a_service_whose_outage_has_paged_does_not_page_again_for_its_lost_series() {
     let mut shop = Storefront::running("propose", "1");
-    shop.commit("frontend", manifest("frontend", "bad"));
+    shop.commit("frontend", manifest("frontend", "late"));
     shop.seconds_until(|shop| !shop.git.proposals().is_empty());
     shop.unscraped.push("frontend");
     shop.pass(600);

@@ -63,7 +63,8 @@ pub(crate) struct Storefront {
 
 builds_on!(Storefront, services: Services);
 
-/// The file of a service. The image `bad` answers 500, `flaky` does so for a fifth of the requests, and `strict` answers 400.
+/// The file of a service. The image `bad` answers 500, `late` does so after its calls, `flaky` for a fifth of the requests, and
+/// `strict` answers 400.
 pub(crate) fn manifest(name: &str, image: &str) -> String {
     let (_, callees) = CALLS.iter().find(|(known, _)| *known == name).unwrap();
     let urls = callees.iter().filter(|callee| !callee.is_empty());
@@ -306,6 +307,11 @@ impl Storefront {
         let each = requests / callees.len() as f64;
         let (errors, failed) = if is("strict") || self.locked.contains(&name) {
             (0.0, requests)
+        } else if is("late") {
+            for callee in *callees {
+                self.call(callee, each, rates);
+            }
+            (requests, requests)
         } else if is("flaky") {
             (requests / 5.0, requests / 5.0)
         } else if is("bad") || is_misconfigured || self.failing_images.contains(&image) {

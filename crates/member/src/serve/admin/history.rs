@@ -72,7 +72,11 @@ impl Visible {
         };
         let blind_spot = |cluster: &ClusterName| {
             let status = view.statuses.get(&TargetKey::new(name, cluster))?;
-            Some((cluster.clone(), status.blind_spots.first()?.message.clone()))
+            let lost = status.blind_spots.first().map(|spot| spot.message.as_str());
+            Some((
+                cluster.clone(),
+                lost.or(status.missed_failure())?.to_owned(),
+            ))
         };
         Some(Self {
             name: name.clone(),
