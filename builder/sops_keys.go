@@ -79,7 +79,7 @@ func (k *keyring) dataKey(of *sealed) ([]byte, *problem) {
 		message = "needs a KMS or Vault to decrypt, and regraft supports only age and PGP"
 	}
 	wrong := damaged(of.line(), oneLine(message+strings.Join(k.unusable, "")))
-	wrong.Action = "add the key to `decryption` in regraft.yaml and restart the member, or add the member as a recipient with `sops updatekeys`"
+	wrong.Action = "add the key to `decryption` in regraft.yaml, or this repository to the key's `repositories`, and restart the member, or add the member as a recipient with `sops updatekeys`"
 	return nil, wrong
 }
 

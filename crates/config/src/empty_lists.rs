@@ -2,19 +2,33 @@
 
 use crate::schema::File;
 use crate::{MemberConfig, Purpose};
-use regraft_model::Problem;
+use regraft_model::problem::{Problem, Severity};
 use regraft_render::{EMPTY_LIST, EmptyKey, Lists, WhenEmpty};
 use std::path::Path;
 
-/// The warnings about empty lists in a member's file and its policy file. There are none for a file with errors.
+/// The warnings about empty lists in a member's file and its policy file. Mistakes that keep a member from starting are warnings
+/// too, because they may hide such lists.
 #[must_use]
 pub fn empty_lists(path: &Path) -> Vec<Problem> {
     // A person's machine may lack the member's keys.
-    let config = crate::read(path, Purpose::Check).or_else(|_| crate::read(path, Purpose::Ask));
-    let warnings = config.into_iter().flat_map(|config| config.warnings);
-    warnings
-        .filter(|warning| warning.reason == EMPTY_LIST)
-        .collect()
+    let problems = match crate::read(path, Purpose::Check) {
+        Ok(config) => config.warnings,
+        Err(errors) => match crate::read(path, Purpose::Ask) {
+            Ok(config) => [config.warnings, errors].concat(),
+            Err(errors) => return errors.into_iter().map(as_warning).collect(),
+        },
+    };
+    let is_of_list =
+        |problem: &Problem| matches!(problem.reason.as_str(), EMPTY_LIST | "MissingField");
+    let of_lists = problems.into_iter().filter(is_of_list);
+    of_lists.map(as_warning).collect()
+}
+
+fn as_warning(problem: Problem) -> Problem {
+    Problem {
+        severity: Severity::Warning,
+        ..problem
+    }
 }
 
 pub(crate) fn warnings(file: &str, text: &str, config: &MemberConfig) -> Vec<Problem> {

@@ -218,6 +218,7 @@ fn field_at<'a>(text: &'a str, at: &Location) -> Option<&'a str> {
         .map_or(line.len(), |it| it.0);
     // An empty value stands at its key, or behind it.
     let before = line.get(..end)?.trim_end();
+    let before = before.split(" #").next()?.trim_end();
     let before = before.strip_suffix(':').unwrap_or(before);
     let start = before
         .rfind(|letter: char| !letter.is_alphanumeric())

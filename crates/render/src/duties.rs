@@ -24,7 +24,7 @@ pub(crate) fn check_duties(fleet: &mut Fleet) -> Vec<Problem> {
                 application.location.clone(),
                 "DuplicateDuty",
                 format!(
-                    "`{first}` and `{}` both have `duties: [nodes]` in `{cluster}`, so regraft repairs no nodes there",
+                    "`{first}` and `{}` both have `duties: [nodes]` in `{cluster}`, but only one application may, so regraft repairs no nodes there",
                     application.name
                 ),
                 "put `duties: [nodes]` in a separate Policy, and use that Policy in only one Application for each cluster",

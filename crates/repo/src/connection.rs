@@ -504,7 +504,8 @@ impl Notes {
             .split(['\n', '\r'])
             .map(str::trim)
             // Some servers frame what they say, or draw.
-            .filter(|line| line.contains(char::is_alphanumeric) && !is_progress(line))
+            .filter(|line| line.contains(char::is_alphanumeric) && *line != "error:")
+            .filter(|line| !is_progress(line))
             .collect();
         lines.join("; ")
     }

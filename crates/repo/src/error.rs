@@ -197,7 +197,9 @@ impl Error {
             Self::BranchMissing { .. } => {
                 "Create the branch, or correct `branch` in the member's configuration."
             }
-            Self::RevisionMissing { .. } => "Check whether the branch's history was rewritten.",
+            Self::RevisionMissing { .. } => {
+                "Check whether the branch's history was rewritten, or this URL leads to a stale mirror."
+            }
             Self::PathMissing { .. } | Self::NotAFolder { .. } => {
                 "Correct the Application's path, or add the folder."
             }

@@ -26,6 +26,8 @@ pub(crate) enum Error {
     Missing(String),
     #[error("{0}")]
     Invalid(String),
+    #[error("`{0}` is not a Helm chart, and regraft reads no other OCI artifacts")]
+    NotAChart(String),
     #[error("the index lists an unusable URL for version {version}: {why}")]
     UnusableEntry { version: String, why: String },
     #[error("{0}")]
@@ -54,6 +56,7 @@ impl Error {
             Self::Missing(_) | Self::Invalid(_) => {
                 "correct the URL, name or version, and run `regraft lock --update`"
             }
+            Self::NotAChart(_) => "publish the manifests as a chart, or keep them in Git",
             Self::UnusableEntry { .. } => {
                 "ask the owner of the repository to correct its index, or choose another version"
             }

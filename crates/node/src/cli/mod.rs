@@ -25,8 +25,6 @@ mod deployer;
 mod describe;
 mod doctor;
 mod drill;
-#[cfg(test)]
-mod fixtures;
 mod forge;
 mod gate;
 mod get;
@@ -54,6 +52,8 @@ mod restore;
 mod retire_source;
 mod rollback;
 mod services;
+#[cfg(test)]
+mod shared_by_tests;
 mod started;
 mod status;
 mod story;

@@ -288,7 +288,7 @@ fn ambiguous(message: String, action: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::application;
+    use crate::cli::shared_by_tests::application;
 
     fn targets(names: &[(&str, &str)]) -> Vec<ApplicationDocument> {
         let target = |&(name, cluster): &(&str, &str)| ApplicationDocument {

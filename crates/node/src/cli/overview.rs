@@ -112,7 +112,7 @@ fn by_name(text: &str) -> String {
 fn repositories(out: &mut Page, status: &StatusDocument, look: Look) {
     out.heading("Repositories");
     if status.heads.is_empty() {
-        out.line("  regraft has not read any repository yet");
+        out.line("  regraft has not yet read any repository that you may see");
     }
     for head in &status.heads {
         out.line(&format!(
@@ -370,7 +370,9 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
         Some(at) => format!(", {verb}{} ago", age(at, look.now)),
         None => String::new(),
     };
-    let applied = listing::short(target.revision.as_ref());
+    // An application of another tool may come from no commit.
+    let revision = target.revision.as_ref();
+    let applied = listing::short(revision.filter(|it| !it.0.is_empty()));
     out.field("Applied", applied + &when("", target.applied_at));
     let verified = listing::verified(target);
     out.field("Verified", verified + &when("applied ", target.verified_at));

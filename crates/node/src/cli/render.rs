@@ -152,7 +152,7 @@ fn list(rendered: &Rendered) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::{FLEET, folder_of};
+    use crate::cli::shared_by_tests::{FLEET, folder_of};
 
     /// Words that YAML takes for something else unless they are quoted.
     const TRICKY: &str = "\

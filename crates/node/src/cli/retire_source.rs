@@ -45,7 +45,7 @@ impl Resolve for RetireSourceArgs {
 pub(super) async fn run(mut client: Client, args: &RetireSourceArgs) -> Result<(), Failure> {
     if !args.yes {
         print(
-            "Once you retire this source, regraft may mark a failing release as verified. Without metrics, regraft checks only that a release's pods are ready.\n",
+            "Once you retire this source, regraft may mark a failing release as verified. It judges releases only by the sources that are left.\n",
         )?;
         if !agreed("Retire it?")? {
             return Err(not_confirmed());

@@ -77,7 +77,7 @@ fn find(default_folder: &Path) -> Option<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
     use std::os::unix::net::UnixListener;
 
     const MEMBER: &str = "member: {id: 1}\ncluster: home\ndataDir: .\n";

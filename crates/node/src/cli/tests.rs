@@ -1,9 +1,10 @@
 //! What people see: help, tables and the story of an incident.
 
-use super::fixtures::{NOW, application, folder_of, status, verified_incident};
+use super::shared_by_tests::{NOW, application, folder_of, status, verified_incident};
 use super::*;
 use clap::CommandFactory as _;
 use regraft_api::{ApplicationDocument, DiffDocument, IncidentDocument, StatusDocument};
+use regraft_model::time::Timestamp;
 use serde_json::json;
 
 const LOOK: listing::Look = listing::Look {

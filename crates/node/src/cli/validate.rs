@@ -124,7 +124,7 @@ fn validation_text(document: &ValidationDocument) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::{FLEET, folder_of};
+    use crate::cli::shared_by_tests::{FLEET, folder_of};
 
     fn validated(files: &[(&str, &str)]) -> ValidationDocument {
         let folder = folder_of(files);

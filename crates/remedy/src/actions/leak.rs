@@ -117,7 +117,9 @@ pub(super) fn revert_instead(
         && signals.iter().any(|signal| signal.rolled_out_at.is_some())
         && case.now < case.rollout_deadline()
     {
-        let why = format!("regraft does not know yet whether memory leaks in {cluster} too");
+        let why = format!(
+            "regraft does not know yet whether the workload also has a memory leak in {cluster}"
+        );
         let mut results = results.to_vec();
         results.push(guards::wait_for_others(case, why));
         return Ok(held_back(results));

@@ -121,7 +121,7 @@ fn at_limit(case: &Case<'_>, signal: &Signal, from: &str, original: &str) -> Sto
     Stop::escalate(
         "AtLimit",
         format!(
-            "{}; its limit is {from}, and scaleMemoryLimit of policy {} allows no more than {} times the original {original}: raise the limit of {}, or find out what uses so much memory",
+            "{}; regraft cannot raise its memory limit above {from}, because scaleMemoryLimit of policy {} allows at most {} times the original limit of {original}: raise the limit of {} yourself, or find out what uses so much memory",
             signal.evidence, policy.name, policy.scaling.memory, signal.workload
         ),
     )

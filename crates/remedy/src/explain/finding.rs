@@ -149,6 +149,7 @@ impl Outage {
                     suspect.application
                 )
             }
+            None if self.is_first_release => "this is the first release that regraft has seen, so it knows no healthy one to return to".to_owned(),
             None => "no recent commit explains it".to_owned(),
         });
         parts.join("; ")

@@ -350,6 +350,7 @@ impl<'a> Graph<'a> {
                 callees,
                 broken_callees,
                 is_one_of_many: false,
+                is_first_release: is_first_release(self.nodes.get(origin)?.status),
                 suspects: Vec::new(),
             })
         };
@@ -487,4 +488,9 @@ impl Node<'_> {
             .contains_key(&self.service.workload.to_string());
         self.status.is_well_since().is_none() && (has_trouble || self.service.is_unreachable)
     }
+}
+
+fn is_first_release(status: &TargetStatus) -> bool {
+    let release = status.release.as_ref();
+    status.verified.is_none() && release.is_some_and(|release| release.number == 1)
 }

@@ -85,6 +85,8 @@ pub struct Outage {
     unhealthy: BTreeSet<ObjectKey>,
     /// Whether many other services began to fail with it, without a suspect.
     is_one_of_many: bool,
+    /// Whether the origin runs the first release that regraft saw in this cluster, and that was never verified.
+    is_first_release: bool,
     /// The likeliest first.
     suspects: Vec<Suspect>,
 }

@@ -114,8 +114,7 @@ impl<'a> Repository<'a> {
         let digest = layer
             .and_then(|it| it["digest"].as_str())
             .filter(|it| is_digest(it));
-        let digest =
-            digest.ok_or_else(|| Error::Invalid(format!("`{version}` is not a Helm chart")))?;
+        let digest = digest.ok_or_else(|| Error::NotAChart(version.to_owned()))?;
         Ok(Release {
             version: version.to_owned(),
             url: self.url.to_owned(),

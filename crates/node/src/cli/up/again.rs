@@ -167,7 +167,7 @@ fn difference_of_clusters(args: &UpArgs, stored: &MemberConfig) -> Option<String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
     use crate::cli::{Cli, Command};
     use clap::Parser as _;
 

@@ -134,7 +134,7 @@ fn source(file: &Path, context: Option<&str>) -> KubeconfigSource {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
 
     #[test]
     fn the_flag_outranks_the_variable_and_the_variable_outranks_the_home_folder() {

@@ -300,7 +300,7 @@ fn free_port(first: u16) -> Result<u16, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
 
     #[test]
     fn a_taken_address_is_refused_with_the_field_to_change() {

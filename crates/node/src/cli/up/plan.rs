@@ -232,7 +232,7 @@ pub(super) fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
     use regraft_config::{self as config, Purpose};
     use regraft_manifests::Sources;
 

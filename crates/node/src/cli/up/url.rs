@@ -124,7 +124,7 @@ pub(super) fn holds_secret() -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
 
     #[test]
     fn urls_and_folders_are_taken_as_people_paste_them() {

@@ -346,6 +346,18 @@ fn a_page_names_the_database_behind_a_callee_that_shows_no_impact() {
 }
 
 #[test]
+fn a_page_for_a_first_release_does_not_deny_its_commit() {
+    let mut fleet = shop().counted("web");
+    let first = regraft_model::history::Release {
+        number: 1,
+        ..Default::default()
+    };
+    fleet.status("eu", "web").release = Some(Box::new(first));
+    let page = fleet.outage().describe();
+    assert!(page.contains("this is the first release"), "{page}");
+}
+
+#[test]
 fn a_page_for_the_answers_of_a_proxy_names_the_proxy_and_no_unrelated_commit() {
     let mut fleet = shop()
         .counted("web")

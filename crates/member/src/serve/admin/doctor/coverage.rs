@@ -99,7 +99,12 @@ pub(super) async fn registries(member: &Member) -> Vec<Check> {
                     format!("regraft is not allowed to download from this source, so it cannot build {users}"),
                     problem.action,
                 ),
-                Ok(Ok(Err(problem))) => failed(problem.message),
+                Ok(Ok(Err(problem))) => Check::problem(
+                    CheckResult::Failed,
+                    ("source", &url),
+                    problem.message,
+                    problem.action,
+                ),
                 _ => failed(format!(
                     "it did not answer within {} s",
                     REGISTRY_BOUND.as_secs()

@@ -84,7 +84,7 @@ fn scalar(text: &str) -> String {
 mod tests {
     use super::super::tests::{found, service};
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
     use regraft_manifests::Sources;
 
     #[test]

@@ -110,7 +110,7 @@ impl FolderArgs {
                 return Err(usage(
                     "UnsafePath",
                     message,
-                    "give the folder from the repository's root",
+                    "give the folder's path relative to the repository's root",
                 ));
             }
             Ok(resolved("", &path))
@@ -317,7 +317,7 @@ pub(super) fn shown(path: &str) -> &str {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::cli::fixtures::folder_of;
+    use crate::cli::shared_by_tests::folder_of;
 
     pub(in crate::cli::up) fn service(metadata: &str) -> String {
         format!("apiVersion: v1\nkind: Service\nmetadata: {{{metadata}}}\n")
@@ -370,7 +370,7 @@ pub(super) mod tests {
         error: NothingToApply: `docs` has no manifests, kustomization or chart of its own
           next: leave --path out to list the folders that regraft can deploy
         error: UnsafePath: --path `../shop` contains `..`
-          next: give the folder from the repository's root
+          next: give the folder's path relative to the repository's root
         ");
     }
 }
