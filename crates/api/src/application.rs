@@ -5,10 +5,11 @@ use crate::object::ObjectsDocument;
 use crate::operation::OperationDocument;
 use crate::state::{ExplainedState, TargetState, TargetStates};
 use crate::status::{ReportDocument, StatusDocument};
+use crate::targets::not_reported;
 use crate::unresolved::newest_unresolved;
 use crate::waits;
 use regraft_model::config::{Application, Mode};
-use regraft_model::finding::{PendingDeletion, SyncState, SyncStatus, TargetStatus};
+use regraft_model::finding::{PendingDeletion, SyncState};
 use regraft_model::health::Health;
 use regraft_model::id::{
     ApplicationName, ClusterName, Fence, IncidentId, MemberId, RepositoryName, TargetKey,
@@ -231,15 +232,6 @@ pub fn targets_of(view: &View, name: &ApplicationName) -> Vec<ApplicationDocumen
     documents(view, |application| application.name == *name)
 }
 
-/// Every target by name, those that left Git and are being cleared included.
-pub(crate) fn target_names(view: &View) -> BTreeSet<(&ApplicationName, &ClusterName)> {
-    let configured = view.fleets().flat_map(|fleet| fleet.applications.values());
-    let configured = configured.flat_map(|it| it.clusters.iter().map(|at| (&it.name, at)));
-    let retiring = view.retiring.iter();
-    let retiring = retiring.flat_map(|(name, it)| it.clusters.iter().map(move |at| (name, at)));
-    configured.chain(retiring).collect()
-}
-
 fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<ApplicationDocument> {
     let configured = view.fleets().flat_map(|fleet| fleet.applications.values());
     let configured = configured.flat_map(|application| {
@@ -340,25 +332,6 @@ pub(crate) fn incidents_of<'a>(view: &'a View, name: &ApplicationName) -> Vec<&'
     let all = view.incidents.values();
     all.filter(|incident| incident.application == *name)
         .collect()
-}
-
-/// The status of a target that has none yet.
-pub(crate) fn not_reported(view: &View, key: &TargetKey) -> TargetStatus {
-    let message = if view.assignments.contains_key(key) {
-        "no member has reported its status yet"
-    } else {
-        "no member is assigned to this application yet"
-    };
-    TargetStatus {
-        key: key.clone(),
-        health: Health::Unknown,
-        sync: SyncStatus {
-            state: SyncState::Unknown,
-            reason: "NotReported".to_owned(),
-            message: message.to_owned(),
-        },
-        ..TargetStatus::default()
-    }
 }
 
 pub(crate) fn target(

@@ -1,9 +1,10 @@
 //! Clusters, as the answering member sees them.
 
-use crate::application::{ApplicationDocument, target_names};
+use crate::application::ApplicationDocument;
 use crate::incident::ListedIncident;
 use crate::state::{TargetState, TargetStates};
 use crate::status::StatusDocument;
+use crate::targets::target_names;
 use regraft_model::SyncReason;
 use regraft_model::id::{ClusterName, MemberId, TargetKey};
 use regraft_model::time::Timestamp;

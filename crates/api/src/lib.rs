@@ -45,6 +45,7 @@ mod spread;
 mod state;
 mod status;
 mod story;
+mod targets;
 #[cfg(test)]
 mod tests;
 mod unresolved;

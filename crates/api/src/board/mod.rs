@@ -15,8 +15,8 @@ pub use incidents::{IncidentFilter, IncidentRow, IncidentState};
 pub use page::{Page, Period, Search, Window};
 pub use targets::{RevisionRow, TargetFilter, TargetRow, revisions};
 
-use crate::application::target_names;
 use crate::state::{TargetState, TargetStates};
+use crate::targets::target_names;
 use crate::unresolved::unresolved;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;

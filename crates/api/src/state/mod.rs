@@ -14,7 +14,7 @@ mod harm;
 
 pub use doubt::is_changing_member;
 
-use crate::application::{not_reported, target_names};
+use crate::targets::{not_reported, target_names};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::text::quoted;
 use regraft_model::{ApplicationName, Health, Incident, TargetKey, Timestamp, words};
