@@ -34,22 +34,33 @@ fn collect_hidden(value: &Value, shown: &Value, secrets: &mut Vec<String>) {
         (Value::Number(number), Value::String(_)) => secrets.push(number.to_string()),
         (Value::String(text), Value::String(shown)) if text != shown => {
             if !text.contains('\n') {
-                return secrets.push(hidden_part(text, shown).to_owned());
+                return secrets.extend(hidden_parts(text, shown));
             }
             let kept = BTreeSet::from_iter(shown.lines().map(str::trim));
             let lines = text.lines().map(str::trim);
             let changed = lines.filter(|line| !kept.contains(line));
-            secrets.extend(changed.map(|line| hidden_part(line, &redact(line)).to_owned()));
+            secrets.extend(changed.flat_map(|line| hidden_parts(line, &redact(line))));
         }
         _ => {}
     }
 }
 
-/// The part of a line from its first secret to its last; the whole line if `shown` does not tell.
-fn hidden_part<'a>(line: &'a str, shown: &str) -> &'a str {
-    let ends = shown.split_once(REDACTED).zip(shown.rsplit_once(REDACTED));
-    let part = ends.and_then(|((start, _), (_, end))| line.strip_prefix(start)?.strip_suffix(end));
-    part.unwrap_or(line)
+/// The parts of a line that `shown` has replaced; the whole line if it does not tell.
+fn hidden_parts(line: &str, shown: &str) -> Vec<String> {
+    let aligned = || {
+        let (shown, end) = shown.rsplit_once(REDACTED)?;
+        let mut kept = shown.split(REDACTED);
+        let mut rest = line.strip_prefix(kept.next()?)?.strip_suffix(end)?;
+        let mut parts = Vec::new();
+        for piece in kept {
+            let (part, after) = rest.split_once(piece)?;
+            parts.push(part.to_owned());
+            rest = after;
+        }
+        parts.push(rest.to_owned());
+        Some(parts)
+    };
+    aligned().unwrap_or_else(|| vec![line.to_owned()])
 }
 
 fn hide_logins(arguments: &mut [Value]) {
@@ -127,9 +138,17 @@ mod tests {
             "args": ["--password", "first", "-u", "admin:second", "-pthird", "--port", "80"],
             "env": [{"name": "DB_PASSWORD", "value": "fourth"}, {"name": "MODE", "value": "fast"}],
             "file": "host=db\npassword=fifth\n",
-            "url": "postgres://app:sixth@db/app",
+            "url": "postgres://app:sixth@db/app; migrate --token seventh --all",
         });
-        let expected = ["first", "second", "third", "fourth", "fifth", "app:sixth"];
+        let expected = [
+            "first",
+            "second",
+            "third",
+            "fourth",
+            "fifth",
+            "app:sixth",
+            "seventh",
+        ];
         assert_eq!(secrets_in(&document), expected);
     }
 }

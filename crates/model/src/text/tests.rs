@@ -39,6 +39,9 @@ fn values_of_secret_keys_are_redacted() {
 fn passwords_on_command_lines_are_redacted() {
     check("redis --requirepass abc", "redis --requirepass [redacted]");
     check("curl -u admin:abc x", "curl -u admin:[redacted] x");
+    check("curl -uadmin:abc", "curl -uadmin:[redacted]");
+    check("redis-cli -h db -a abc", "redis-cli -h db -a [redacted]");
+    check("mongosh -u root -p abc", "mongosh -u root -p [redacted]");
     check("curl --user=admin:abc", "curl --user=admin:[redacted]");
     check("mysql -uroot -pabc db", "mysql -uroot -p[redacted] db");
     for harmless in ["docker run --user 1000:1000 -p 80:80", "find . -print"] {
