@@ -236,6 +236,9 @@ fn impact(view: &View, incident: &Incident, is_live: bool) -> Vec<ImpactRow> {
                     in_words(impact, impact.peak.max(impact.size), PAST_VERBS)
                 }
                 _ if !is_live => return None,
+                (.., Some(service)) if service.is_idle => {
+                    "It gets too few requests to tell whether users are affected.".to_owned()
+                }
                 (.., Some(service)) if service.watched.contains(&ImpactKind::Errors) => {
                     NORMAL.to_owned()
                 }

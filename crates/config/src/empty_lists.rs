@@ -25,8 +25,16 @@ pub fn empty_lists(path: &Path) -> Vec<Problem> {
 }
 
 fn as_warning(problem: Problem) -> Problem {
+    let message = match problem.severity {
+        Severity::Error => format!(
+            "a member does not start with this file: {}",
+            problem.message
+        ),
+        Severity::Warning => problem.message.clone(),
+    };
     Problem {
         severity: Severity::Warning,
+        message,
         ..problem
     }
 }

@@ -7,7 +7,6 @@ use crate::{Error, Forge, PullState};
 use regraft_api::{Arrival, FailedVersion, ReleaseDocument};
 use regraft_model::ApplicationName;
 use regraft_model::history::ReleaseVerdict;
-use regraft_model::text::counted;
 use regraft_model::version::BadVersion;
 
 /// The status of a pull request. It is outside `regraft/`, whose statuses belong to the head of the branch.
@@ -59,10 +58,7 @@ pub fn versions_status(marks: &[BadVersion], unchecked: usize) -> Status {
         Some(mark) => (State::Failure, mark.to_string()),
         None if unchecked > 0 => (
             State::Success,
-            format!(
-                "No bad version found; {} not checked",
-                counted(unchecked, "application")
-            ),
+            "No bad version found, but not every application was checked".to_owned(),
         ),
         None => (
             State::Success,

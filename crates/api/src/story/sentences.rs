@@ -57,7 +57,7 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
             format!("regraft {done}, and a later change replaced the repair")
         }
         (_, Some(OutcomeKind::Superseded)) => {
-            format!("A newer commit or incident replaced the repair of {name}")
+            format!("A newer commit or incident has taken over from this incident of {name}")
         }
         (_, Some(OutcomeKind::Vetoed)) => format!("Someone vetoed the repair of {name}"),
         (_, Some(OutcomeKind::Escalated)) if is_over => {

@@ -127,7 +127,7 @@ fn known_readers(
         ReaderState::LeftToPeople => propose(
             guard,
             describe(
-                "suspended or restricted by the mode or the playbook, and so not repaired automatically",
+                "regraft may not repair them by itself, because of their mode, their playbook or a suspension",
             ),
         ),
         ReaderState::FailsOtherwise => propose(
