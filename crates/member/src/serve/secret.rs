@@ -91,6 +91,18 @@ mod tests {
     }
 
     #[test]
+    fn a_wrapped_command_loses_each_secret_and_nothing_else() {
+        let file =
+            "args:\n- run --password 'quince\n  jelly' --fast\n  --token marmalade; migrate\n";
+        let diff = redacted_diff(|hides| {
+            assert!(!hides(file.as_bytes()));
+            Ok::<_, ()>(file.to_owned())
+        });
+        let expected = "args:\n- run --password '[redacted]\n  [redacted]' --fast\n  --token [redacted]; migrate\n";
+        assert_eq!(diff.unwrap(), expected);
+    }
+
+    #[test]
     fn a_secret_is_found_wherever_it_is() {
         for (text, is_hidden) in [
             ("", false),

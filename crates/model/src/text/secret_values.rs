@@ -71,8 +71,10 @@ impl SecretValues {
     /// The values that patterns recognise in these documents.
     pub fn recognised_in<'a>(documents: impl IntoIterator<Item = &'a Value>) -> Self {
         let values = Vec::from_iter(documents.into_iter().flat_map(secrets_in));
-        let long = values.iter().filter(|value| value.len() >= MIN_VALUE_BYTES);
-        Self::from_values(long.map(String::as_str))
+        // A file may wrap a value at any of its spaces.
+        let words = values.iter().flat_map(|value| value.split_whitespace());
+        let all = values.iter().map(String::as_str).chain(words);
+        Self::from_values(all.filter(|value| value.len() >= MIN_VALUE_BYTES))
     }
 
     /// The values of all these sets.
