@@ -94,7 +94,16 @@ pub(super) async fn dry_run(link: &Link, follower: &Follower, examined: &mut Exa
                 tokio::time::timeout(CLUSTER_BOUND, run.refusals(&tracked, cluster, change)).await;
             match answer.unwrap_or_else(|_| Err("it did not answer in time".to_owned())) {
                 Ok(refusals) => {
-                    let refusals = refusals.iter().filter(|it| !is_mended_by(it, &brought));
+                    let (early, refusals): (Vec<_>, Vec<_>) = refusals
+                        .iter()
+                        .partition(|it| awaits_namespace(it, application, &brought));
+                    if !early.is_empty() {
+                        let why = format!("its namespace does not exist in {} yet", cluster.0);
+                        examined.skip(application, &why);
+                    }
+                    let refusals = refusals
+                        .into_iter()
+                        .filter(|it| !is_mended_by(it, &brought));
                     for problem in refusals.filter_map(|it| problem(it, change)) {
                         examined.review.add(problem, Some(&cluster.0));
                     }
@@ -130,27 +139,25 @@ fn tracked(view: &View, proposed: &Application) -> Result<Tracked, &'static str>
         .map(|it| &it.fleet);
     let found = fleet.and_then(|it| Some((it, it.applications.get(&proposed.name)?)));
     let (fleet, application) = found.ok_or("regraft does not dry-run a new application")?;
-    // The state does not record `createNamespace`, and a dry run creates nothing.
-    let mut application = application.clone();
-    let creates_namespace = &proposed.access.creates_namespace;
-    application
-        .access
-        .creates_namespace
-        .clone_from(creates_namespace);
-    if application.access != proposed.access {
+    // The state does not record `createNamespace`.
+    let limits = Access {
+        creates_namespace: None,
+        ..proposed.access.clone()
+    };
+    if application.access != limits {
         return Err(
             "regraft does not dry-run an application whose service account or allow-lists change",
         );
     }
     let clusters = fleet
-        .active_clusters(&application)
+        .active_clusters(application)
         .filter(|it| proposed.clusters.contains(it));
     let clusters =
         clusters.filter_map(|it| Some((it.clone(), fleet.clusters.get(it)?.credentials.clone())));
     Ok(Tracked {
         installation: view.installation.clone().unwrap_or_default(),
+        application: application.clone(),
         clusters: clusters.collect(),
-        application,
     })
 }
 
@@ -265,10 +272,27 @@ impl Visit {
     }
 }
 
-/// A dry run creates no namespace and no CRD for the objects behind them. A conflict depends on who wrote a field last.
+/// A dry run creates no namespace, so the cluster has not looked at the objects in a new one.
+fn awaits_namespace(
+    failure: &ApplyFailure,
+    application: &Application,
+    brought: &[ObjectKey],
+) -> bool {
+    let Some(key) = failure
+        .key
+        .as_ref()
+        .filter(|_| failure.reason == "NamespaceMissing")
+    else {
+        return false;
+    };
+    let is_its_namespace = |it: &ObjectKey| it.kind == "Namespace" && it.name == key.namespace;
+    application.access.creates_namespace.as_ref() == Some(&key.namespace)
+        || brought.iter().any(is_its_namespace)
+}
+
+/// A dry run creates no CRD for the objects behind it. A conflict depends on who wrote a field last.
 fn is_mended_by(failure: &ApplyFailure, brought: &[ObjectKey]) -> bool {
     let key = failure.key.clone().unwrap_or_default();
-    let is_its_namespace = |it: &ObjectKey| it.kind == "Namespace" && it.name == key.namespace;
     let is_its_crd = |it: &ObjectKey| {
         it.kind == "CustomResourceDefinition"
             && it
@@ -278,7 +302,7 @@ fn is_mended_by(failure: &ApplyFailure, brought: &[ObjectKey]) -> bool {
     };
     match failure.reason.as_str() {
         "Conflict" => true,
-        "NamespaceMissing" => brought.iter().any(is_its_namespace),
+        "NamespaceMissing" => false,
         _ => brought.iter().any(is_its_crd),
     }
 }
