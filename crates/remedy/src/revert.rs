@@ -91,6 +91,10 @@ pub(crate) fn of_suspects<'a>(
     (tip, base): (Rendered, Rendered),
 ) -> Result<Revert<'a>, Stop> {
     let suspects = states.suspects();
+    if suspects.is_empty() && case.history.from == case.history.to {
+        let why = "regraft knows no earlier healthy revision of the failing workloads to return to; check their newest release, and their dependencies";
+        return Err(Stop::escalate("NoCommitToBlame", why.to_owned()));
+    }
     if suspects.is_empty() {
         return Err(Stop::escalate(
             "NoCommitToBlame",

@@ -9,7 +9,7 @@
 
 use regraft_model::Timestamp;
 use regraft_model::ability::{AbilityKind, Condition};
-use regraft_model::text::{one_line, redact, truncate};
+use regraft_model::text::{one_line, redact_prose, truncate};
 use regraft_state::abilities::CAUSE_BYTES_MAX;
 
 /// A member may lag this far behind a peer without being sick: an agent dials the members one after the other.
@@ -204,7 +204,7 @@ impl Check {
         } else {
             0
         };
-        let cause = truncate(&one_line(&redact(error)), CAUSE_BYTES_MAX);
+        let cause = truncate(&one_line(&redact_prose(error)), CAUSE_BYTES_MAX);
         self.condition = Some(Condition::Sick { cause });
     }
 
