@@ -1,6 +1,6 @@
 //! People who try something while a workload fails for a reason outside Git, and whether that is taken back.
 
-use crate::content::Content;
+use crate::content::{Content, Flavour};
 use crate::git::StoredCommit;
 use crate::people::Deed;
 use crate::plant::PlantedBug;
@@ -48,7 +48,7 @@ impl World {
     }
 
     /// A commit that came while the workloads had been failing for long, in every cluster of the incident, did not make
-    /// them fail.
+    /// them fail. If it releases an image that fails by itself, it is no fix either, and goes back too (docs/adr/013).
     pub(crate) fn check_blame(&mut self, plan: &Plan) {
         let Some(incident) = self.raft.view.incidents.get(&plan.incident) else {
             return;
@@ -74,7 +74,10 @@ impl World {
         let came_later = |revision: &&Revision| {
             let commit = self.remote.store.get(revision);
             commit.is_some_and(|it| {
-                it.at > began + PLAIN_MS && self.is_new(it, began) && self.is_undone(it, plan)
+                it.at > began + PLAIN_MS
+                    && self.is_new(it, began)
+                    && self.is_undone(it, plan)
+                    && !self.releases_broken_image(it)
             })
         };
         if let Some(innocent) = plan.undoes().suspects.iter().find(came_later) {
@@ -85,6 +88,24 @@ impl World {
             );
             self.fail_promise(None, FIXES_STAY, message);
         }
+    }
+
+    /// Whether a commit gives a workload a new image whose pods fail for ever.
+    fn releases_broken_image(&self, commit: &StoredCommit) -> bool {
+        let store = &self.remote.store;
+        let image =
+            |commit: &StoredCommit, path: &String| match store.content(commit.files.get(path)?)? {
+                Content::Deployment(workload) => Some(workload.image.clone()),
+                _ => None,
+            };
+        let parent = commit.parent.as_ref().and_then(|parent| store.get(parent));
+        commit.files.keys().any(|path| {
+            let new = image(commit, path)
+                .filter(|new| parent.and_then(|it| image(it, path)) != Some(new.clone()));
+            new.is_some_and(|new| {
+                Flavour::BAD.contains(&new.flavour) || new.flavour == Flavour::Picky
+            })
+        })
     }
 
     /// Whether a plan changes files that differ from those before a commit. If none does, people have undone it themselves.
