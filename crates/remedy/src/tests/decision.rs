@@ -315,7 +315,11 @@ fn without_a_commit_to_blame_nothing_is_reverted() {
     }
     escalated(&scenario, "NoCommitToBlame", "no commit since 00000000");
     // The findings say changed, the history does not.
-    escalated(&Scenario::quiet(), "NoCommitToBlame", "no commit from");
+    escalated(
+        &Scenario::quiet(),
+        "NoCommitToBlame",
+        "no earlier healthy revision",
+    );
 }
 
 #[test]

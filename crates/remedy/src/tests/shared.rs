@@ -234,7 +234,7 @@ fn no_application_pushes_a_repair_for_one_that_needs_a_person() {
         &mut repository,
         &mut scenario,
         "propose",
-        "not repaired automatically",
+        "their mode, their playbook or a suspension",
     );
     let tree = outlet(&mut closed)
         .next()
@@ -248,7 +248,7 @@ fn no_application_pushes_a_repair_for_one_that_needs_a_person() {
         &mut repository,
         &mut closed,
         "propose",
-        "not repaired automatically",
+        "their mode, their playbook or a suspension",
     );
 }
 
