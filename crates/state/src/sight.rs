@@ -10,7 +10,7 @@ use crate::table::prefix;
 use crate::transaction::Transaction;
 use crate::view::View;
 use regraft_model::finding::TargetStatus;
-use regraft_model::sight::{BlindSpot, EvidenceSource};
+use regraft_model::sight::{BlindSpot, EvidenceSource, SourceFault};
 use regraft_model::text::counted;
 use regraft_model::{
     ApplicationName, Mode, ObjectKey, RepositoryName, Seconds, TargetKey, Timestamp,
@@ -107,16 +107,28 @@ impl View {
     /// Whether only workloads have lost their metrics for which an open incident has paged. A broken program often stops
     /// exporting them. If they stay lost after the incident, that is news.
     fn is_part_of_paged_outage(&self, status: &TargetStatus, spot: &BlindSpot) -> bool {
+        if spot.source != EvidenceSource::Metrics {
+            return false;
+        }
         let incidents = self.incidents.values();
         let paged = incidents.filter(|it| it.is_open() && it.has_paged_since(it.opened_at));
-        let findings = paged.filter_map(|incident| incident.targets.get(&status.key.cluster));
+        let findings = paged
+            .clone()
+            .filter_map(|incident| incident.targets.get(&status.key.cluster));
         let is_failing = |workload: &ObjectKey| {
             let mut findings = findings.clone().flatten();
             findings.any(|it| it.failing() == workload || it.symptom.workload == *workload)
         };
-        spot.source == EvidenceSource::Metrics
-            && !spot.workloads.is_empty()
-            && spot.workloads.iter().all(is_failing)
+        if spot.workloads.is_empty() {
+            // A proxy has no metrics of its own, and takes those of the services behind it along.
+            let mut own = paged
+                .clone()
+                .filter(|it| it.application == status.key.application);
+            spot.fault == SourceFault::Empty
+                && own.any(|it| it.targets.contains_key(&status.key.cluster))
+        } else {
+            spot.workloads.iter().all(is_failing)
+        }
     }
 
     /// Whether an operator has retired the source of a blind spot for an application.
