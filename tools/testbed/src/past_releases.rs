@@ -272,12 +272,14 @@ fn samples(releases: &[Release], now_s: i64) -> Result<String> {
                 )?;
                 continue;
             }
-            let requests = 200 + (at_s % 86_400 - 43_200).abs() / 100 + noise(at_s + service, 60);
+            // The traffic depends on a sample's age, so that it is the same at any time of day.
+            let age_s = now_s - at_s;
+            let requests = 200 + (age_s % 86_400 - 43_200).abs() / 100 + noise(age_s + service, 60);
             let requests = requests * (at_s - started_s).min(60) / 60;
             let failed = if fault.is_some() {
                 requests * 3 / 10
             } else {
-                noise(at_s * 7 + service, 4) / 3
+                noise(age_s * 7 + service, 4) / 3
             };
             (good, bad) = (good + requests - failed, bad + failed);
             writeln!(

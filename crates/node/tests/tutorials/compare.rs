@@ -29,7 +29,8 @@ static VARYING: LazyLock<Vec<(Regex, &str)>> = LazyLock::new(|| {
     let compiled = patterns.map(|(pattern, name)| (Regex::new(pattern).unwrap(), name));
     compiled.into()
 });
-static NUMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\d+([.,]\d+)*").unwrap());
+/// A share that is too small to print counts too: `<0.1%`.
+static NUMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<?\d+([.,]\d+)*").unwrap());
 
 /// Whether the numbers of an output are the same in every run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,4 +69,6 @@ fn ids_and_ages_may_differ_but_words_and_counts_may_not() {
     let other_count = shown.replace("1 of", "2 of");
     assert!(!is_equal(&other_count, Numbers::Fixed));
     assert!(is_equal(&other_count, Numbers::Measured));
+    let bound = shown.replace("1 of", "<0.1 of");
+    assert!(is_equal(&bound, Numbers::Measured));
 }
