@@ -28,6 +28,10 @@ const PATIENT: [&str; 9] = [
     "hook",
 ];
 
+/// These crash a workload without a commit. regraft takes that as a shared cause of every release that crashes in the same seconds,
+/// so they run after the others.
+const DISTURBING: [&str; 2] = ["route", "unrendered"];
+
 /// The name of its application, namespace and repository, and what happens.
 pub(crate) type Play = (&'static str, fn(&Team<'_>));
 
@@ -53,11 +57,17 @@ pub(crate) fn play(deployer: Deployer, plays: &[Play]) {
                 let (play, thread) = (*play, std::thread::Builder::new().name(play.0.to_owned()));
                 thread.spawn_scoped(scope, move || world.run(play)).unwrap()
             };
-            let threads: Vec<_> = plays.iter().map(start).collect();
-            for ((name, _), thread) in plays.iter().zip(threads) {
-                chain.run(name, || {
-                    thread.join().unwrap_or_else(|panic| resume_unwind(panic))
-                });
+            let (last, first): (Vec<Play>, Vec<Play>) = plays
+                .iter()
+                .copied()
+                .partition(|(name, _)| DISTURBING.contains(name));
+            for round in [first, last] {
+                let threads: Vec<_> = round.iter().map(start).collect();
+                for ((name, _), thread) in round.iter().zip(threads) {
+                    chain.run(name, || {
+                        thread.join().unwrap_or_else(|panic| resume_unwind(panic))
+                    });
+                }
             }
         });
         chain.run("regraft writes only what `allow` allows", || {
