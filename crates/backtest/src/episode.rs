@@ -1,6 +1,6 @@
 //! Replays the half hour around a disturbance scrape by scrape, as a member would have seen it.
 
-use crate::findings::{Finding, Findings, allows_rollback};
+use crate::findings::{Finding, Findings, decide};
 use crate::screen::{STEP, Screen};
 use crate::timeline::{Release, Timeline};
 use crate::{Backtest, before};
@@ -9,8 +9,8 @@ use regraft_detect::logs::NewErrors;
 use regraft_engine::LOOKS_AN_INTERVAL;
 use regraft_engine::rerun::Rerun;
 use regraft_model::measure::{Counted, Counts, STEPS_AN_INTERVAL, Series};
-use regraft_model::{Issue, ObjectKey, Policy, Ratio, Seconds, TargetKey, Timestamp};
-use regraft_remedy::{MANY_IN_CLUSTER, Outage, PrimeSuspect};
+use regraft_model::{Issue, ObjectKey, Observation, Policy, Ratio, Seconds, TargetKey, Timestamp};
+use regraft_remedy::{Disposition, Doubt, MANY_IN_CLUSTER, Outage, PrimeSuspect, Suspect};
 use regraft_telemetry::Range;
 use std::collections::BTreeSet;
 
@@ -162,9 +162,9 @@ impl<'a> Episode<'a> {
         })?;
         if began_later(outage, release) {
             suspect.is_contested = true;
-            suspect
-                .doubt
-                .get_or_insert_with(|| "most failures began only after its rollout".to_owned());
+            let text = "most failures began only after its rollout";
+            let doubt = Doubt::new(Observation::ServedWell, text);
+            suspect.doubt.get_or_insert(doubt);
         }
         // A member learns of failures far from a release by their rates, which a backtest does not read.
         let mut others = screen.failing_with(origin.impact.since);
@@ -175,10 +175,11 @@ impl<'a> Episode<'a> {
         });
         if others.len() >= MANY_IN_CLUSTER {
             suspect.is_contested = true;
-            suspect.doubt = Some(format!(
+            let text = format!(
                 "requests began to fail in {} other namespaces too",
                 others.len()
-            ));
+            );
+            suspect.doubt = Some(Doubt::new(Observation::OneOfMany, text));
         }
         let (action, reason) = action(suspect, &timeline.application.policy);
         let impact = format!(
@@ -280,18 +281,20 @@ fn began_later(outage: &Outage, release: &Release) -> bool {
 }
 
 fn action(suspect: PrimeSuspect, policy: &Policy) -> (PastAction, String) {
-    let allows = |confidence| allows_rollback(policy, Issue::BadRelease, confidence);
-    let action = match suspect.doubt {
-        None if allows(suspect.confidence) => PastAction::Revert,
-        _ if suspect.confidence >= LIKELY && !suspect.is_contested && allows(Ratio::ONE) => {
-            PastAction::Propose
-        }
+    let assessed = Suspect {
+        doubts: suspect.doubt.iter().cloned().collect(),
+        is_contested: suspect.is_contested,
+        ..Suspect::with_confidence(Issue::BadRelease, suspect.confidence)
+    };
+    let action = match decide(assessed, policy) {
+        Disposition::Revert => PastAction::Revert,
+        Disposition::Propose(_) if suspect.confidence >= LIKELY => PastAction::Propose,
         _ => PastAction::Page,
     };
     let doubt = suspect
         .doubt
-        .filter(|doubt| !suspect.reasons.contains(doubt))
-        .map(|doubt| format!(", but {doubt}"))
+        .filter(|doubt| !suspect.reasons.contains(&doubt.text))
+        .map(|doubt| format!(", but {}", doubt.text))
         .unwrap_or_default();
     (
         action,

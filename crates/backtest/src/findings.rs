@@ -2,10 +2,10 @@
 
 use crate::timeline::{Release, Timeline};
 use regraft_api::backtest::{PastAction, PastDecision};
-use regraft_model::{
-    ApplicationName, Issue, ObjectKey, Policy, Ratio, Remedy, Revision, Timestamp,
+use regraft_model::{ApplicationName, ObjectKey, Policy, Revision, Timestamp};
+use regraft_remedy::{
+    Assessment, Culprit, Disposition, Outage, PrimeSuspect, Suspect, disposition,
 };
-use regraft_remedy::{Outage, PrimeSuspect};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -67,10 +67,7 @@ impl Findings {
     }
 }
 
-pub(crate) fn allows_rollback(policy: &Policy, issue: Issue, confidence: Ratio) -> bool {
-    let first = policy
-        .playbook
-        .rules_for(issue)
-        .find(|rule| confidence >= rule.confidence);
-    first.is_some_and(|rule| rule.action == Remedy::RollbackDeployment)
+/// What a member would have done about a suspect.
+pub(crate) fn decide(suspect: Suspect, policy: &Policy) -> Disposition {
+    disposition(&Assessment::new(Culprit::Commit(suspect)), &policy.playbook)
 }

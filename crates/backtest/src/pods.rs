@@ -3,12 +3,13 @@
 //! A commit's time says little: a deployer polls, waits for a window, or for a person.
 
 use crate::before;
-use crate::findings::{Finding, Findings, allows_rollback};
+use crate::findings::{Finding, Findings, decide};
 use crate::rollout::{ASSUMED_WITHIN, Arrival, MAX_ROLLOUT, Rollout, Start};
 use crate::timeline::{Release, Timeline};
 use regraft_api::backtest::{PastAction, PastDecision};
 use regraft_model::impact::InEffect;
-use regraft_model::{Issue, ObjectKey, Policy, Ratio, Seconds, Timestamp};
+use regraft_model::{Issue, ObjectKey, Observation, Policy, Ratio, Seconds, Timestamp};
+use regraft_remedy::{Disposition, Doubt, Suspect};
 use regraft_signals::monitor::split_hash;
 use regraft_telemetry::{PastPart, PodSeries};
 use std::collections::{BTreeMap, BTreeSet};
@@ -272,28 +273,33 @@ impl WorkloadPods {
         } else {
             Issue::BadRelease
         };
-        let (action, reason) = if older
+        let older_pods_fail = older
             .iter()
-            .any(|other| other.since <= at && other.until >= before(first.at, BACK_OFF))
-        {
-            (PastAction::Page, "older pods fail too")
-        } else if all.has_coinciding(failure) {
-            (
-                PastAction::Page,
-                "an unchanged workload began to fail in the same way at the same time",
-            )
-        } else if !allows_rollback(policy, issue, Ratio::ONE) {
-            (
-                PastAction::Page,
-                "the playbook leaves that decision to an operator",
-            )
-        } else if rollout.is_shared {
-            (
-                PastAction::Propose,
-                "only its new pods fail, but they also include the previous commit",
-            )
-        } else {
-            (PastAction::Revert, "only its new pods fail")
+            .any(|other| other.since <= at && other.until >= before(first.at, BACK_OFF));
+        let mut suspect = Suspect::with_confidence(issue, Ratio::ONE);
+        // Only the pods' logs and events, which a backtest lacks, could tell these causes from the release.
+        if older_pods_fail {
+            let doubt = Doubt::new(Observation::OldPodsFail, "older pods fail too");
+            suspect.doubts.push(doubt);
+        }
+        if all.has_coinciding(failure) {
+            let text = "an unchanged workload began to fail in the same way at the same time";
+            let doubt = Doubt::new(Observation::UnchangedFailsToo, text);
+            suspect.doubts.push(doubt);
+        }
+        suspect.is_contested = !suspect.doubts.is_empty();
+        if rollout.is_shared {
+            let text = "only its new pods fail, but they also include the previous commit";
+            suspect.doubts.push(Doubt::new(Observation::Rival, text));
+        }
+        let (action, reason) = match decide(suspect, policy) {
+            Disposition::Revert => (PastAction::Revert, "only its new pods fail".to_owned()),
+            Disposition::Propose(doubt) => {
+                let reason = doubt.map(|doubt| doubt.text);
+                (PastAction::Propose, reason.unwrap_or_default())
+            }
+            Disposition::Page(reason) => (PastAction::Page, reason.to_string()),
+            Disposition::Wait(_) | Disposition::Superseded(_) => return None,
         };
         let impact = format!(
             "the pods of {} fail with {}",
@@ -313,7 +319,7 @@ impl WorkloadPods {
                 action,
                 at,
                 impact,
-                reason: reason.to_owned(),
+                reason,
             },
             end: Some(until..until.plus(MAX_PAUSE)),
         })

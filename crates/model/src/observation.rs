@@ -90,7 +90,7 @@ observations! {
         BadVersion:                Odds(4.0),   "its version has failed before, and the revert helped";
         RevertFailed:              Odds(0.42),  "its last revert did not help";
     }
-    "Failing requests: reasons to require approval" {
+    "Reasons to require approval" {
         Rival:                     Doubt(0.3),  "{it} is an equally likely cause";
         PossibleFix:               Doubt(0.3),  "{it} changed the failing service after the failures began, and may be somebody's fix";
         HiddenOnset:               Doubt(0.3),  "its slow rollout makes it unclear when the failures began, and metrics show no failed calls to the changed service";
@@ -100,6 +100,9 @@ observations! {
         MayPauseWork:              Doubt(0.3),  "no failed requests were measured, and the commit may have paused or slowed the background work on purpose";
         NoRequestFails:            Doubt(0.3),  "no request that depends on {it} fails so far";
         MayBeHarmless:             Doubt(0.3),  "the request counts do not prove that fewer user requests succeed";
+        OldPodsFail:               Doubt(1.0),  "the pods from before the commit crash or are not ready either";
+        UnchangedFailsToo:         Doubt(1.0),  "a workload that no commit changed began to fail at about the same time";
+        CauseElsewhere:            Doubt(1.0),  "the failure began some time after the rollout, and the metrics of another workload explain it";
     }
     "Failing pods: the workload's own commits" {
         Changed:                   For(92),     "a commit changed {it} before it failed";

@@ -1,9 +1,9 @@
 //! Turns evidence and history into a diagnosis, a plan and a commit message.
 //!
 //! ```text
-//!                  ┌─ a commit ── revert ── trial build ───────────────────────┐
-//! Case ── explain ─┤                                                           ├─> pipeline: guards, plan, check ──> Decision
-//!                  └─ another cause ── ladder: the playbook's rules ── actions ┘
+//!       ┌─ a failure ── Assessment ── disposition ── revert, trial build ─┐
+//! Case ─┤                                                                 ├─> pipeline: guards, plan, check ──> Decision
+//!       └─ a signal ── ladder: the playbook's rules ── actions ───────────┘
 //! ```
 //!
 //! It restores bytes that Git already holds, and writes others only as the value of a field or as an operation's file. It never
@@ -20,6 +20,7 @@ mod check;
 mod decide;
 mod difference;
 mod directives;
+mod disposition;
 mod downgrade;
 mod edit;
 mod explain;
@@ -37,6 +38,7 @@ mod options;
 mod parked;
 mod partial;
 mod pipeline;
+mod reasons;
 mod record;
 mod released;
 mod requested;
@@ -61,12 +63,13 @@ pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
 pub use decide::decide;
 pub use difference::{has_same_message, hide_rendered_values, rendered_difference};
+pub use disposition::{Assessment, Culprit, Disposition, Owner, Suspect, disposition};
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use explain::bottleneck::bottleneck;
 pub use explain::{
-    ALREADY_PAGED, Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, diagnose,
-    is_covered, is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in,
-    recovery, suspects,
+    Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, diagnose, is_covered,
+    is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in, recovery,
+    suspects,
 };
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{
@@ -80,6 +83,7 @@ pub use message::notes::notes;
 pub use message::rollback::suspect_url;
 pub use message::subject::version_changes;
 pub use nodes::{Objection, Standing, storm_against, storm_for};
+pub use reasons::{ALREADY_PAGED, Doubt, PageReason, Pending, WaitReason};
 pub use record::{Decided, Record};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.

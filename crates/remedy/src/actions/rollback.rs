@@ -2,7 +2,8 @@
 
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Decision, Stop};
-use crate::explain::{Verdict, explain};
+use crate::disposition::{Culprit, Disposition, Owner, Suspect, disposition};
+use crate::explain::{assess, page};
 use crate::guards;
 use crate::history::InputHistory;
 use crate::parked::keep_replicas;
@@ -35,19 +36,45 @@ impl Repair for RollbackDeployment {
     }
 }
 
-/// Decides about an incident of failing workloads.
+/// Decides about an incident of failing pods or requests.
 pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision {
-    let (failing, evidence) = match explain(case, &results) {
-        Verdict::Revert { objects, evidence } => (objects, evidence),
-        Verdict::Decided(decision) => return decision,
-    };
-    let states = InputHistory::of(case, &failing);
-    let revert = revert::draft(case, &states, failing);
+    let assessment = assess(case);
+    let disposition = disposition(&assessment, &case.application.policy.playbook);
+    if let (Owner::This, Culprit::Commit(suspect)) = (&assessment.owner, &assessment.culprit) {
+        return revert(case, suspect, &disposition, results);
+    }
+    match disposition {
+        Disposition::Page(reason) => page(case, &reason, results),
+        Disposition::Wait(pending) => {
+            results.push(pending.guard_result());
+            held_back(results)
+        }
+        Disposition::Superseded(Some(other)) => {
+            let message = format!("incident {other} is handling the outage");
+            stopped(Stop::superseded(case, &message), results)
+        }
+        // Only a suspect is reverted or proposed.
+        Disposition::Superseded(None) | Disposition::Revert | Disposition::Propose(_) => {
+            let message = "a newer commit replaced the suspected change";
+            stopped(Stop::superseded(case, message), results)
+        }
+    }
+}
+
+/// Drafts the revert of a suspect, and asks the guards.
+fn revert(
+    case: &Case<'_>,
+    suspect: &Suspect,
+    disposition: &Disposition,
+    mut results: Vec<GuardResult>,
+) -> Decision {
+    let states = InputHistory::of(case, &suspect.objects);
+    let revert = revert::draft(case, &states, suspect.objects.clone());
     // A person's own fix needs no more evidence, and the guards need the trial build first.
     if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = revert {
         return stopped(stop, results);
     }
-    results.extend(guards::before_plan(case, &states, evidence));
+    results.extend(guards::before_plan(case, &states, suspect, disposition));
     if !guards::all_pass(&results) {
         return held_back(results);
     }

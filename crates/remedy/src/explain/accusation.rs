@@ -2,7 +2,8 @@
 
 use super::Outage;
 use super::odds::Odds;
-use super::suspects::Suspect;
+use super::suspects::RankedChange;
+use crate::reasons::Doubt;
 use regraft_model::Observation::*;
 use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
 use regraft_model::{ApplicationName, ObjectKey, Ratio, Revision, Seconds, Timestamp};
@@ -20,7 +21,7 @@ const MAX_DEMOTIONS: usize = 2;
 
 /// The changes that regraft would revert.
 pub(super) struct Accusation<'a> {
-    pub(super) suspect: &'a Suspect,
+    pub(super) suspect: &'a RankedChange,
     pub(super) objects: BTreeSet<ObjectKey>,
     /// The observations for the suspect, and the earlier outcomes that have changed the ranking.
     pub(super) reasons: String,
@@ -40,7 +41,7 @@ pub struct PrimeSuspect {
     /// The observations for it.
     pub reasons: String,
     /// Why a person has to decide, whatever the confidence.
-    pub doubt: Option<String>,
+    pub doubt: Option<Doubt>,
     /// Whether another cause fits the counts as well. Other doubts are about the commit's purpose.
     pub is_contested: bool,
 }
@@ -52,7 +53,7 @@ impl Accusation<'_> {
     }
 
     pub(super) fn is_certain(&self) -> bool {
-        self.odds.doubt().is_none() && self.odds.confidence() >= LIKELY
+        self.odds.doubts().next().is_none() && self.odds.confidence() >= LIKELY
     }
 }
 
@@ -68,19 +69,19 @@ impl Outage {
             application: found.suspect.application.clone(),
             revision: found.suspect.change.revision.clone(),
             confidence: found.confidence(),
-            doubt: found.odds.doubt().map(str::to_owned),
+            doubt: found.odds.doubts().next(),
             reasons: found.reasons,
             is_contested,
         })
     }
 
-    pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &Suspect> {
+    pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &RankedChange> {
         self.suspects
             .iter()
             .take_while(|suspect| suspect.odds.value() >= POSSIBLE)
     }
 
-    pub(super) fn prime_suspect(&self) -> Option<&Suspect> {
+    pub(super) fn prime_suspect(&self) -> Option<&RankedChange> {
         self.possible_suspects().next()
     }
 
@@ -135,7 +136,7 @@ impl Outage {
     }
 
     /// Names a suspect's change that the evidence does not tell apart from that of the prime one.
-    fn rival_in(&self, other: &Suspect, prime: &Suspect) -> Option<String> {
+    fn rival_in(&self, other: &RankedChange, prime: &RankedChange) -> Option<String> {
         let is_other_commit = |change: &ObjectChange| change.revision != prime.change.revision;
         if prime.takes_along(other) {
             // Two cuts go back together. So do any two releases with rates alone, which never tell them apart.
@@ -162,7 +163,7 @@ impl Outage {
             .then(|| format!("{} of {}", other.named(), other.application))
     }
 
-    fn add_doubts(&self, odds: &mut Odds, suspect: &Suspect) {
+    fn add_doubts(&self, odds: &mut Odds, suspect: &RankedChange) {
         let (impact, change) = (&self.origin.impact, &suspect.change);
         // A check goes on calling a service that nobody uses any more.
         let is_switched_off = impact.kind == ImpactKind::FailedChecks
@@ -199,7 +200,7 @@ impl Outage {
     }
 }
 
-impl Suspect {
+impl RankedChange {
     fn is_close_to(&self, other: &Self) -> bool {
         let is_at_onset = other.odds.has(Coincides) || other.odds.has(DuringRestart);
         let share = if is_at_onset { CLOSE_AT_ONSET } else { CLOSE };

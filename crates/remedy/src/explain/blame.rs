@@ -2,15 +2,16 @@
 
 use super::{current, external_cause};
 use crate::actions::restart::most_urgent_leak;
-use crate::case::{Basis, Case, Stop};
+use crate::case::{Basis, Case};
 use crate::guards::status;
+use crate::reasons::PageReason;
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
 use regraft_model::{ClusterName, Finding, ObjectKey, Seconds, Trouble};
 use std::collections::BTreeSet;
 
 /// The failing workloads whose inputs commits changed, or why no commit is to blame.
-pub(super) fn failing_workloads(case: &Case<'_>) -> Result<BTreeSet<ObjectKey>, Stop> {
+pub(super) fn failing_workloads(case: &Case<'_>) -> Result<BTreeSet<ObjectKey>, PageReason> {
     let blamed = repaired(case);
     if blamed.is_empty() {
         return Err(no_commit_to_blame(case));
@@ -80,7 +81,7 @@ pub(crate) fn began_with_blamed(case: &Case<'_>, finding: &Finding, window: Seco
     blamed(case).any(|(_, other)| apart_ms(other) <= window_ms.unsigned_abs())
 }
 
-fn no_commit_to_blame(case: &Case<'_>) -> Stop {
+fn no_commit_to_blame(case: &Case<'_>) -> PageReason {
     let unknown = findings(case).find(|(_, finding)| finding.change == Change::Unknown);
     if let Some((cluster, finding)) = unknown {
         let workload = &finding.symptom.workload;
@@ -93,16 +94,13 @@ fn no_commit_to_blame(case: &Case<'_>) -> Stop {
             let message = format!(
                 "{workload} was never verified in {cluster}, so it has no revision to roll back to; fix it with a commit"
             );
-            return Stop::escalate("NoVerifiedRevision", message);
+            return PageReason::NoVerifiedRevision(message);
         }
-        return Stop::escalate(
-            "NoVerifiedRevision",
-            format!(
-                "no revision of {} was ever verified in {cluster}, so there is none to roll back to for {}; fix it with a \
+        return PageReason::NoVerifiedRevision(format!(
+            "no revision of {} was ever verified in {cluster}, so there is none to roll back to for {}; fix it with a \
                  commit",
-                case.application.name, finding.symptom.workload
-            ),
-        );
+            case.application.name, finding.symptom.workload
+        ));
     }
     let since = case.history.from.short();
     let later = case.history.commits.len();
@@ -110,10 +108,7 @@ fn no_commit_to_blame(case: &Case<'_>) -> Stop {
         0 => String::new(),
         _ => "; commits made after the failure began stay in place".to_owned(),
     };
-    Stop::escalate(
-        "NoCommitToBlame",
-        format!(
-            "no commit since {since} changed the failing workloads before they began to fail; check their dependencies{stay}"
-        ),
-    )
+    PageReason::NoCommitToBlame(format!(
+        "no commit since {since} changed the failing workloads before they began to fail; check their dependencies{stay}"
+    ))
 }

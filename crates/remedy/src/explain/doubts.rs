@@ -4,20 +4,25 @@ use super::{Graph, began_with_blamed, blamed, current, only_release_fails, troub
 use crate::bots::is_by_bot;
 use crate::case::{Basis, Case};
 use crate::history::InputHistory;
+use crate::reasons::{Doubt, Pending, WaitReason};
 use regraft_model::finding::{Change, Template};
 use regraft_model::text::{one_line, truncate};
-use regraft_model::{ClusterName, Evidence, FailureClass, Observation, Seconds, Timestamp};
+use regraft_model::{ClusterName, Evidence, FailureClass, Observation, Seconds};
 
 /// Failures that begin this close to each other may have one cause.
 const TOGETHER: Seconds = Seconds(10);
 
-/// The first reason to propose a revert, and not to push it.
-pub(crate) fn doubt(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
-    only_likely(case, states)
-        .or_else(|| cause_elsewhere(case))
-        .or_else(|| older_pods_fail(case))
-        .or_else(|| no_request_fails(case))
-        .or_else(|| callee_has_moved(case))
+/// The reasons to propose a revert, and not to push it, the weightiest first.
+pub(super) fn of_own_change(case: &Case<'_>, states: &InputHistory<'_>) -> Vec<Doubt> {
+    let doubts = [
+        healthy_at_first(case),
+        possible_fix(case, states),
+        cause_elsewhere(case),
+        older_pods_fail(case),
+        no_request_fails(case),
+        callee_has_moved(case),
+    ];
+    doubts.into_iter().flatten().collect()
 }
 
 fn graph_of<'a>(case: &Case<'a>, cluster: &ClusterName) -> Graph<'a> {
@@ -28,7 +33,7 @@ fn graph_of<'a>(case: &Case<'a>, cluster: &ClusterName) -> Graph<'a> {
     )
 }
 
-fn callee_has_moved(case: &Case<'_>) -> Option<String> {
+fn callee_has_moved(case: &Case<'_>) -> Option<Doubt> {
     let mut started = blamed(case).filter(|(_, finding)| {
         matches!(
             finding.symptom.class,
@@ -38,41 +43,47 @@ fn callee_has_moved(case: &Case<'_>) -> Option<String> {
     let address = started.find_map(|(cluster, finding)| {
         graph_of(case, cluster).untried_address(&finding.symptom.workload.qualified_name())
     })?;
-    Some(Observation::NewConnections.sentence(&address.to_string()))
-}
-
-fn older_pods_fail(case: &Case<'_>) -> Option<String> {
-    let (cluster, finding) =
-        blamed(case).find(|(_, finding)| finding.symptom.template == Template::AlsoOlder)?;
-    Some(format!(
-        "the old pods of {} are failing too in {cluster}, so the newest commit may not be the cause",
-        finding.symptom.workload
+    Some(Doubt::about(
+        Observation::NewConnections,
+        &address.to_string(),
     ))
 }
 
+fn older_pods_fail(case: &Case<'_>) -> Option<Doubt> {
+    let (cluster, finding) =
+        blamed(case).find(|(_, finding)| finding.symptom.template == Template::AlsoOlder)?;
+    let text = format!(
+        "the old pods of {} are failing too in {cluster}, so the newest commit may not be the cause",
+        finding.symptom.workload
+    );
+    Some(Doubt::new(Observation::OldPodsFail, text))
+}
+
 /// A Service may have lost its pods on purpose, if all its callers are well.
-fn no_request_fails(case: &Case<'_>) -> Option<String> {
+fn no_request_fails(case: &Case<'_>) -> Option<Doubt> {
     let unfelt = blamed(case).map(|(cluster, finding)| {
         let name = finding.symptom.workload.qualified_name();
         let is_unfelt = finding.symptom.class == FailureClass::NoEndpoints
             && graph_of(case, cluster).callers_succeed(&name);
         is_unfelt.then(|| {
-            Observation::NoRequestFails.sentence(&name)
-                + "; once a request fails, regraft may push the revert"
+            let text = Observation::NoRequestFails.sentence(&name)
+                + "; once a request fails, regraft may push the revert";
+            Doubt::new(Observation::NoRequestFails, text)
         })
     });
     unfelt.collect::<Option<Vec<_>>>()?.pop()
 }
 
 /// The metrics of another workload, if they explain a regression that began late.
-pub(crate) fn cause_elsewhere(case: &Case<'_>) -> Option<String> {
+pub(super) fn cause_elsewhere(case: &Case<'_>) -> Option<Doubt> {
     blamed(case).find_map(|(cluster, finding)| {
         let mut all = current(case, cluster, finding).symptom.evidence.iter();
         let evidence = all.find(|evidence| evidence.field == Evidence::ELSEWHERE)?;
-        Some(format!(
+        let text = format!(
             "the failure began some time after the rollout in {cluster}, and {}",
             evidence.text
-        ))
+        );
+        Some(Doubt::new(Observation::CauseElsewhere, text))
     })
 }
 
@@ -81,14 +92,19 @@ fn only_releases_fail(case: &Case<'_>) -> bool {
     blamed(case).all(|(cluster, finding)| only_release_fails(current(case, cluster, finding)))
 }
 
-/// Why the commits are only likely causes, which a person has to judge.
-fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
-    if case.basis == Basis::Earlier && !only_releases_fail(case) {
-        return Some(format!(
+/// Commits that were verified are only likely causes.
+fn healthy_at_first(case: &Case<'_>) -> Option<Doubt> {
+    (case.basis == Basis::Earlier && !only_releases_fail(case)).then(|| {
+        let text = format!(
             "the failing workload was healthy with this configuration at first, so the changes since {} are a likely cause, but not a proven one",
             case.history.from.short()
-        ));
-    }
+        );
+        Doubt::new(Observation::Verified, text)
+    })
+}
+
+/// A commit that changed the workload after it began to fail, and that is not known to fail too.
+fn possible_fix(case: &Case<'_>, states: &InputHistory<'_>) -> Option<Doubt> {
     let troubles = troubles(case);
     let later = states.since_trouble(&troubles);
     // A trouble that is older than the base has outlasted the very files that a revert would restore.
@@ -106,11 +122,12 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     if is_same_release && is_by_bot(commit, &case.application.policy) {
         return None;
     }
-    Some(format!(
+    let text = format!(
         "{} ({}) changed the workload after it began to fail, and may be someone's fix",
         commit.revision.short(),
         truncate(&one_line(&commit.short_subject()), 80),
-    ))
+    );
+    Some(Doubt::new(Observation::PossibleFix, text))
 }
 
 /// Whether the newest commit is no fix: its own pods have failed for `confirmFor`, or it follows other such commits.
@@ -137,7 +154,7 @@ fn fails_too(case: &Case<'_>, states: &InputHistory<'_>, later_commits: usize) -
 
 /// An unconfirmed failure of another application that began at the same time, and when it will be confirmed. A commit that is
 /// only a likely cause waits for it: the first victim of a storm must get no proposal.
-pub(crate) fn unconfirmed_coinciding_failure(case: &Case<'_>) -> Option<(Timestamp, String)> {
+pub(super) fn unconfirmed_coinciding_failure(case: &Case<'_>) -> Option<Pending> {
     let began = blamed(case).map(|(_, finding)| finding.since).min();
     let began = began.filter(|_| case.basis == Basis::Earlier)?;
     let until = began
@@ -150,17 +167,13 @@ pub(crate) fn unconfirmed_coinciding_failure(case: &Case<'_>) -> Option<(Timesta
     });
     let mut troubles = others.flat_map(|status| &status.troubles);
     let (workload, _) = troubles.find(|(_, trouble)| trouble.since.plus(TOGETHER) >= began)?;
-    (case.now < until).then(|| {
-        (
-            until,
-            format!("{workload} began to fail at about the same time"),
-        )
-    })
+    let reason = WaitReason::CoincidingFailure(workload.clone());
+    (case.now < until).then(|| Pending::until(until, reason))
 }
 
 /// An unchanged workload in one of the incident's clusters that began to fail at the same time, and still fails. If it belongs to
 /// another application, it has to fail in the same way. The callers of a service that a commit broke do not count.
-pub(crate) fn coinciding_failure(case: &Case<'_>) -> Option<String> {
+pub(super) fn coinciding_failure(case: &Case<'_>) -> Option<Doubt> {
     if only_releases_fail(case) {
         return None;
     }
@@ -189,9 +202,10 @@ pub(crate) fn coinciding_failure(case: &Case<'_>) -> Option<String> {
                 && began_with_blamed(case, finding, window)
         })
         .map(|(status, finding)| {
-            format!(
+            let text = format!(
                 "{} of {} began to fail at about the same time in {}, although no commit changed it; check their shared dependencies",
                 finding.symptom.workload, status.key.application, status.key.cluster
-            )
+            );
+            Doubt::new(Observation::UnchangedFailsToo, text)
         })
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!                    ┌─ impact: origin ── suspects: place, odds ── Outage ─┐
-//! statuses ── graph ─┼─ failing pods: victims ── own_change ── doubts ─────┴─ explain ──> wait | revert | page once
+//! statuses ── graph ─┼─ failing pods: victims ── own_change ── doubts ─────┴─ assess ──> Assessment
 //!                    └─ a slow workload: latency, bottleneck ──> clues for the playbook
 //! ```
 //!
@@ -10,11 +10,11 @@
 //! an outage. Only changes that came before the impact are suspects.
 
 mod accusation;
+mod assessment;
 mod blame;
 pub(crate) mod bottleneck;
-mod decision;
 mod diagnosis;
-pub(crate) mod doubts;
+mod doubts;
 mod experiment;
 mod finding;
 mod graph;
@@ -24,6 +24,7 @@ mod latency;
 mod odds;
 mod outcomes;
 mod own_change;
+mod ownership;
 mod page;
 mod place;
 mod shared;
@@ -32,13 +33,11 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 mod unexplained;
-mod verdict;
 mod victims;
 
 pub use accusation::PrimeSuspect;
+pub(crate) use assessment::assess;
 pub(crate) use blame::{began_with_blamed, blamed, findings, repaired, suspect_objects, troubles};
-pub use decision::is_repaired_by;
-pub(crate) use decision::{is_left_to_other, leave_to_outage};
 pub use diagnosis::{diagnose, suspects};
 pub(crate) use diagnosis::{in_words, of_signal};
 pub use graph::{Graph, may_start_outage};
@@ -46,10 +45,10 @@ pub use incidents::{Recovery, recovery};
 pub use last_working::last_working;
 pub use latency::Slow;
 pub(crate) use own_change::{current, external_cause, external_cause_in, only_release_fails};
-pub use page::{ALREADY_PAGED, is_covered, next_action};
-pub(crate) use page::{Explained, page_once};
+pub use ownership::{is_covered, is_repaired_by};
+pub use page::next_action;
+pub(crate) use page::{Explained, page, page_once};
 pub use unexplained::MANY_IN_CLUSTER;
-pub(crate) use verdict::{Verdict, explain};
 pub(crate) use victims::outside;
 
 use experiment::Experiment;
@@ -58,7 +57,7 @@ use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
 use regraft_model::waiting::MAX_SUFFERING;
 use regraft_model::{ApplicationName, ClusterName, Incident, ObjectKey, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use suspects::Suspect;
+use suspects::RankedChange;
 
 /// The services of one cluster that fail for one reason.
 #[derive(Clone, Debug)]
@@ -88,7 +87,7 @@ pub struct Outage {
     /// Whether the origin runs the first release that regraft saw in this cluster, and that was never verified.
     is_first_release: bool,
     /// The likeliest first.
-    suspects: Vec<Suspect>,
+    suspects: Vec<RankedChange>,
 }
 
 /// A service with its impact.

@@ -1,5 +1,6 @@
 //! The odds that a change has caused an outage. Its place gives the first odds, and each other observation multiplies them.
 
+use crate::reasons::Doubt;
 use regraft_model::{Observation, Ratio, observation};
 
 /// No evidence makes a cause certain.
@@ -72,12 +73,10 @@ impl Odds {
     }
 
     /// Why a person has to decide, whatever the confidence.
-    pub(super) fn doubt(&self) -> Option<&str> {
-        let mut all = self.observations.iter();
-        let (_, sentence) = all.find(|(observation, _)| {
-            matches!(observation.weight(), observation::Weight::Doubt(_))
-        })?;
-        Some(sentence)
+    pub(super) fn doubts(&self) -> impl Iterator<Item = Doubt> {
+        let all = self.observations.iter();
+        all.filter(|(observation, _)| matches!(observation.weight(), observation::Weight::Doubt(_)))
+            .map(|(observation, sentence)| Doubt::new(*observation, sentence))
     }
 
     fn rows(&self) -> impl Iterator<Item = (f64, &str)> {

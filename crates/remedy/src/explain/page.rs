@@ -1,63 +1,76 @@
-//! Handles a cause outside Git: waits, leaves the page to another incident, or pages with the next action.
-//!
-//! Guarantees: one fault pages once. An incident stays silent only while another one is open for the same fault, or after
-//! another one has paged for it. Of incidents that wait for each other, the oldest pages.
+//! Words the page for a fault, with its cause and the next action, unless another incident speaks for that fault.
 
 use super::diagnosis::named;
-use super::own_change::{current, external_cause};
-use super::victims::{is_callee, is_outside};
-use super::{diagnose, findings, in_words};
-use crate::case::{Case, Decision};
+use super::ownership::{awaits_callee, covering_incident, owner_of_outage_behind};
+use super::{diagnose, in_words};
+use crate::actions::runbook;
+use crate::case::{Case, Decision, Stop};
+use crate::disposition::Owner;
 use crate::guards;
-use crate::pipeline::held_back;
+use crate::pipeline::{held_back, stopped};
+use crate::reasons::{ALREADY_PAGED, PageReason, Pending, WaitReason};
 use regraft_model::diagnosis::Hypothesis;
-use regraft_model::finding::TargetStatus;
-use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
-use regraft_model::waiting::{can_page, is_silenced};
-use regraft_model::{
-    Cause, Guard, GuardResult, Incident, Mode, ObjectKey, Phase, Seconds, SignalClass, TargetKey,
-};
+use regraft_model::{Cause, Guard, GuardResult};
 
-/// The reason of an escalation that pages nobody, because another incident has paged for the same fault.
-pub const ALREADY_PAGED: &str = "AlreadyPaged";
-
-/// Longest chain of incidents that is followed.
-const MAX_HOPS: usize = 8;
-
-/// The decision for a failure that no commit is to blame for; none if a commit may be.
-pub(super) fn without_commit(case: &Case<'_>, results: &[GuardResult]) -> Option<Decision> {
-    let causes = findings(case)
-        .map(|(cluster, finding)| external_cause(case, current(case, cluster, finding)));
-    let external = causes.collect::<Option<Vec<_>>>()?.into_iter().next()?;
-    let diagnosis = diagnose(case);
-    let reason = format!("{external}; no commit caused that");
-    let mut guards = results.to_vec();
-    let mut clusters = case.incident.targets.keys();
-    let fails_now = clusters.any(|cluster| {
-        guards::status(case, cluster).is_some_and(|status| !status.findings.is_empty())
-    });
-    if !fails_now || diagnosis.likeliest().is_none_or(may_recover) {
-        guards.push(guards::wait_for_clusters(case, reason));
-        return Some(page_once(case, held_back(guards), Explained::Evidence));
+/// The decision to hand a failure to a person. `results` are those of the guards so far.
+pub(crate) fn page(
+    case: &Case<'_>,
+    reason: &PageReason,
+    mut results: Vec<GuardResult>,
+) -> Decision {
+    let (word, message) = (reason.word(case), reason.to_string());
+    let escalation = |results| Decision::Escalate {
+        reason: word.to_owned(),
+        message: message.clone(),
+        guards: results,
+        rejected: Vec::new(),
+    };
+    let refusal = guards::result(Guard::Evidence, Answer::Refused, &message);
+    match reason {
+        PageReason::AlreadyPaged(_) => stopped(Stop::escalate(word, &message), results),
+        PageReason::ExternalCause(_) | PageReason::TimedOut(WaitReason::ExternalCause(_)) => {
+            results.push(refusal);
+            let mut decision = held_back(results);
+            if let Decision::Escalate { reason, .. } = &mut decision {
+                word.clone_into(reason);
+            }
+            page_once(case, decision, Explained::Evidence)
+        }
+        PageReason::TimedOut(_) | PageReason::Contested(_) | PageReason::NoRule => {
+            results.push(refusal);
+            held_back(results)
+        }
+        PageReason::UnexplainedOutage {
+            cluster, origin, ..
+        } => {
+            let mut page = page_once(case, escalation(results.clone()), Explained::Evidence);
+            if let Decision::Escalate {
+                reason, message, ..
+            } = &mut page
+                && reason != ALREADY_PAGED
+                && let Some(origin) = origin
+            {
+                match runbook::for_outage(case, (cluster, origin), results) {
+                    Ok(decision) => return decision,
+                    Err(why) => {
+                        message.extend(why.map(|why| format!("; its runbook did not start: {why}")))
+                    }
+                }
+            }
+            page
+        }
+        PageReason::NothingHelped(_) => page_once(case, escalation(results), Explained::Nothing),
+        PageReason::NoCommitToBlame(_)
+        | PageReason::NoVerifiedRevision(_)
+        | PageReason::ChangedOutsideGit(_)
+        | PageReason::CommitNotFound(_)
+        | PageReason::NoRepository(_)
+        | PageReason::HookFailed(_) => {
+            let decision = stopped(Stop::escalate(word, &message), results);
+            page_once(case, decision, Explained::Nothing)
+        }
     }
-    guards.push(guards::result(Guard::Evidence, Answer::Refused, reason));
-    let mut decision = held_back(guards);
-    if let Decision::Escalate { reason, .. } = &mut decision {
-        "NoCommitToBlame".clone_into(reason);
-    }
-    Some(page_once(case, decision, Explained::Evidence))
-}
-
-/// Whether waiting can help: nodes and registries come back, autoscalers add nodes, and callers restart.
-fn may_recover(cause: &Hypothesis) -> bool {
-    // The only evidence against a decisive cause is that it has ended.
-    let is_back = !cause.evidence_against.is_empty();
-    is_back
-        || matches!(
-            cause.cause,
-            Cause::Node | Cause::Zone | Cause::Capacity | Cause::Taint | Cause::Registry
-        )
 }
 
 /// What the message of an escalation says of its cause already.
@@ -79,8 +92,14 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
     else {
         return decision;
     };
-    if let Some(decision) = super::leave_to_outage(case, &guards) {
-        return decision;
+    match owner_of_outage_behind(case) {
+        Some(Owner::Other(Pending { reason, .. })) => {
+            return wait(case, reason.to_string(), guards);
+        }
+        Some(Owner::AlreadyPaged(other)) => {
+            return page(case, &PageReason::AlreadyPaged(other), guards);
+        }
+        Some(Owner::This | Owner::TakenOver(_)) | None => {}
     }
     let diagnosis = diagnose(case);
     let cause = diagnosis
@@ -88,18 +107,14 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
         .filter(|likeliest| likeliest.cause != Cause::Change);
     let (reason, message) = match (covering_incident(case, cause), cause) {
         (Some(other), _) if other.is_open() => {
-            let message = format!(
-                "incident {} is handling the same failure, and {}",
-                other.id,
-                named(&diagnosis)
-            );
-            return wait(case, message, guards);
+            let reason = WaitReason::OtherIncident(other.id.clone());
+            return wait(case, format!("{reason}, and {}", named(&diagnosis)), guards);
         }
         (Some(other), _) => (
             ALREADY_PAGED.to_owned(),
             format!(
-                "incident {} has already paged for the same failure; {}",
-                other.id,
+                "{}; {}",
+                PageReason::AlreadyPaged(other.id.clone()),
                 in_words(&diagnosis)
             ),
         ),
@@ -141,189 +156,6 @@ fn wait(case: &Case<'_>, message: String, mut guards: Vec<GuardResult>) -> Decis
         message,
         guards,
     }
-}
-
-/// Whether another incident speaks for the fault of one that waits: it repairs it, or pages for it.
-#[must_use]
-pub fn is_covered(case: &Case<'_>) -> bool {
-    let (own, diagnosis) = (case.incident, diagnose(case));
-    let cause = diagnosis
-        .likeliest()
-        .filter(|likeliest| likeliest.cause != Cause::Change);
-    let repairs_ours = |other: &&Incident| {
-        let plan = other
-            .plan
-            .as_ref()
-            .filter(|_| other.is_open() && other.phase != Phase::Open);
-        plan.is_some_and(|plan| {
-            plan.undoes().also_restores.contains_key(&own.application)
-                || crate::is_repaired_by(own, other)
-                || (can_page(other)
-                    && subjects(own).any(|(_, key)| plan.action.subject().as_ref() == Some(key)))
-        })
-    };
-    covering_incident(case, cause).is_some()
-        || super::is_left_to_other(case)
-        || case
-            .incidents
-            .iter()
-            .filter(|other| other.id != own.id)
-            .any(repairs_ours)
-}
-
-/// Another incident that is open for the same fault, or has paged for it.
-fn covering_incident<'a>(case: &Case<'a>, cause: Option<&Hypothesis>) -> Option<&'a Incident> {
-    let own = case.incident;
-    let others = case
-        .incidents
-        .iter()
-        .copied()
-        .filter(|other| other.id != own.id && !other.is_retried() && can_cover(case, other));
-    let others: Vec<&Incident> = others
-        .filter(|other| other.is_open() || has_paged(case, other))
-        .collect();
-    // The page for a caller in the same application has named this workload already.
-    let caller = others.iter().copied().find(|other| {
-        other.application == own.application
-            && !other.is_open()
-            && likeliest(other).is_some_and(|named| is_about(own, named))
-    });
-    let Some(cause) = cause.filter(|cause| is_outside(cause.cause)) else {
-        return caller;
-    };
-    let same = others.iter().copied().filter(|other| {
-        let is_same = likeliest(other)
-            .is_some_and(|named| (named.cause, &named.subject) == (cause.cause, &cause.subject));
-        // Callers wait for the callee, so the callee must not wait for them.
-        is_same && (!other.is_open() || (is_older(other, own) && !is_about(own, cause)))
-    });
-    let same = same.min_by_key(|other| (other.is_open(), other.opened_at));
-    caller.or_else(|| callee(own, &others, cause)).or(same)
-}
-
-/// The incident of the callee, or of the callee's callee. In a cycle of calls, the oldest incident has none.
-fn callee<'a>(own: &Incident, others: &[&'a Incident], cause: &Hypothesis) -> Option<&'a Incident> {
-    let mut chain: Vec<&Incident> = Vec::new();
-    let mut cause = Some(cause);
-    while let Some(named) = cause.filter(|_| chain.len() < MAX_HOPS) {
-        if is_about(own, named) {
-            return chain
-                .into_iter()
-                .find(|other| !other.is_open() || is_older(other, own));
-        }
-        let Some(next) = others.iter().copied().find(|other| is_about(other, named)) else {
-            break;
-        };
-        chain.push(next);
-        cause = likeliest(next);
-    }
-    chain.pop()
-}
-
-/// Whether an incident is about the outage of the callee that a hypothesis names.
-fn is_about(incident: &Incident, cause: &Hypothesis) -> bool {
-    let is_outage = incident
-        .class
-        .signal()
-        .is_none_or(|class| class == SignalClass::Unavailable);
-    is_outage
-        && is_callee(cause.cause)
-        && subjects(incident).any(|(_, key)| key.qualified_name() == cause.subject)
-}
-
-fn is_older(one: &Incident, other: &Incident) -> bool {
-    (one.opened_at, &one.id) < (other.opened_at, &other.id)
-}
-
-/// Whether an incident covers all of this one's clusters, and pages if this one would.
-fn can_cover(case: &Case<'_>, other: &Incident) -> bool {
-    let mode = case
-        .fleet
-        .applications
-        .get(&other.application)
-        .map(|application| application.mode);
-    let pages =
-        case.application.mode == Mode::Observe || mode.is_some_and(|mode| mode != Mode::Observe);
-    pages
-        && !is_silenced(other)
-        && case
-            .incident
-            .targets
-            .keys()
-            .all(|cluster| other.targets.contains_key(cluster))
-}
-
-/// Whether an incident has escalated, and its trouble has lasted since.
-fn has_paged(case: &Case<'_>, other: &Incident) -> bool {
-    let is_escalated = other
-        .outcome
-        .as_ref()
-        .is_some_and(|outcome| outcome.kind == OutcomeKind::Escalated);
-    let at = other.ended_at.unwrap_or_default();
-    is_escalated
-        && subjects(other).any(|(target, key)| {
-            case.statuses.get(&target).is_some_and(|status| {
-                let trouble = status
-                    .troubles
-                    .get(&key.to_string())
-                    .map(|trouble| trouble.since);
-                let notices = status
-                    .notices
-                    .iter()
-                    .filter(|notice| notice.workload == *key);
-                notices
-                    .map(|notice| notice.since)
-                    .chain(trouble)
-                    .any(|since| since <= at)
-            })
-        })
-}
-
-/// A callee's failure may be confirmed a little later than its callers'. Then its incident should be the one that pages.
-fn awaits_callee(case: &Case<'_>, cause: &Hypothesis) -> bool {
-    let own = case.incident;
-    let until = own
-        .opened_at
-        .plus(Seconds(2 * case.application.policy.confirm_for.0));
-    let suffix = format!(" {}", cause.subject);
-    let mut neighbours = case
-        .statuses
-        .values()
-        .filter(|status| own.targets.contains_key(&status.key.cluster));
-    let may_follow = |status: &TargetStatus| {
-        if status.key.application == own.application {
-            // The failing callers already make their own application unhealthy.
-            status.applied != status.verified
-        } else {
-            status.is_well_since().is_none()
-        }
-    };
-    is_callee(cause.cause)
-        && case.now < until
-        && !is_about(own, cause)
-        && neighbours.any(|status| {
-            let mut workloads = status.verified_inputs.keys();
-            may_follow(status) && workloads.any(|key| key.ends_with(&suffix))
-        })
-}
-
-fn likeliest(incident: &Incident) -> Option<&Hypothesis> {
-    incident.diagnosis.as_ref()?.likeliest()
-}
-
-/// The workloads and other objects of an incident, with their targets.
-fn subjects(incident: &Incident) -> impl Iterator<Item = (TargetKey, &ObjectKey)> {
-    let failing = incident.targets.iter();
-    let failing = failing.flat_map(|(cluster, all)| {
-        all.iter()
-            .map(move |finding| (cluster, &finding.symptom.workload))
-    });
-    let noticed = incident.signals.iter();
-    let noticed = noticed
-        .flat_map(|(cluster, all)| all.iter().map(move |signal| (cluster, &signal.workload)));
-    failing
-        .chain(noticed)
-        .map(|(cluster, key)| (TargetKey::new(&incident.application, cluster), key))
 }
 
 /// The first step for a person, as an imperative.

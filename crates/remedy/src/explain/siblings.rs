@@ -4,7 +4,8 @@
 
 use super::graph::Graph;
 use super::{Outage, findings, outages_in};
-use crate::case::{Case, Stop};
+use crate::case::Case;
+use crate::reasons::PageReason;
 use regraft_model::Observation::{BeforeNewPods, ServedWell};
 use regraft_model::Seconds;
 use regraft_model::impact::ImpactKind;
@@ -90,7 +91,7 @@ fn add_workers(outage: &mut Outage, graph: &Graph<'_>) {
 }
 
 /// Why no commit of its own is to blame for the failing pods of an incident.
-pub(super) fn fails_with_sibling(case: &Case<'_>) -> Option<Stop> {
+pub(super) fn fails_with_sibling(case: &Case<'_>) -> Option<PageReason> {
     let clusters = case.incident.targets.keys().collect();
     let all = outages_in(&clusters, case.statuses, case.incidents.iter().copied());
     let shared = findings(case).map(|(cluster, finding)| {
@@ -101,5 +102,5 @@ pub(super) fn fails_with_sibling(case: &Case<'_>) -> Option<Stop> {
         })
     });
     let outage = shared.collect::<Option<Vec<_>>>()?.pop()?;
-    Some(Stop::escalate("NoCommitToBlame", outage.describe()))
+    Some(PageReason::NoCommitToBlame(outage.describe()))
 }

@@ -29,7 +29,7 @@ const SYNC: Seconds = Seconds(20);
 
 /// The changes of one application that reached one service in the same way.
 #[derive(Clone, Debug)]
-pub(super) struct Suspect {
+pub(super) struct RankedChange {
     pub(super) application: ApplicationName,
     /// The change that weighs most.
     pub(super) change: ObjectChange,
@@ -48,12 +48,12 @@ pub(super) fn rank<'a>(
     graph: &Graph<'_>,
     experiment: &Experiment<'_>,
     incidents: impl Iterator<Item = &'a Incident>,
-) -> Vec<Suspect> {
+) -> Vec<RankedChange> {
     let path = Path::of(outage, graph);
     let restarted_at = end_of_restart(outage, graph);
     let incidents = Vec::from_iter(incidents);
     let cleared = cleared(outage, incidents.iter().copied());
-    let mut found: BTreeMap<_, Suspect> = BTreeMap::new();
+    let mut found: BTreeMap<_, RankedChange> = BTreeMap::new();
     for status in &graph.statuses {
         let application = &status.key.application;
         let changes = status.traffic.changes.iter();
@@ -86,7 +86,7 @@ pub(super) fn rank<'a>(
             if change.object.reaches_pods() && status.has_bad_version_from(change) {
                 odds.add(BadVersion);
             }
-            let suspect = Suspect::of(status, change, odds, outage);
+            let suspect = RankedChange::of(status, change, odds, outage);
             let known = found.entry((
                 application,
                 service,
@@ -108,7 +108,7 @@ pub(super) fn rank<'a>(
         Some(((*name, service.clone()), suspect.later.clone()?))
     });
     let fixes = BTreeMap::from_iter(fixes);
-    let with_fix = |((name, service, ..), suspect): ((_, _, _, _), Suspect)| Suspect {
+    let with_fix = |((name, service, ..), suspect): ((_, _, _, _), RankedChange)| RankedChange {
         later: suspect
             .later
             .or_else(|| fixes.get(&(name, service)).cloned()),
@@ -279,7 +279,7 @@ pub(super) fn elapsed(from: Timestamp, to: Timestamp) -> Seconds {
     Seconds(to.millis_since(from).max(0).unsigned_abs() / 1000)
 }
 
-impl Suspect {
+impl RankedChange {
     fn of(status: &TargetStatus, change: &ObjectChange, odds: Odds, outage: &Outage) -> Self {
         let mut changes = status.traffic.changes.iter();
         let later = changes.find(|other| {

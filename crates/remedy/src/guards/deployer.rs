@@ -15,6 +15,7 @@ use crate::explain::{findings, suspect_objects};
 use crate::hunks::hunks;
 use crate::partial::{text_after, version};
 use crate::pipeline::Change;
+use crate::reasons::PageReason;
 use crate::revert::Revert;
 use regraft_model::deployer::{DeployerStatus, ObstacleKind, word_marks};
 use regraft_model::plan::Action;
@@ -81,7 +82,7 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
 }
 
 /// The page for a failure whose change regraft has seen in the cluster, but cannot revert.
-pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
+pub(crate) fn outside_git(case: &Case<'_>) -> Option<PageReason> {
     let deployer = reported(case)?;
     let failing = findings(case).flat_map(|(_, finding)| suspect_objects(finding));
     let changes =
@@ -92,10 +93,9 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
         })
     {
         let revision = case.incident.seen_at.short();
-        return Some(Stop::escalate(
-            HOOK_FAILED,
-            format!("the release {revision} cannot finish, because {failure}"),
-        ));
+        return Some(PageReason::HookFailed(format!(
+            "the release {revision} cannot finish, because {failure}"
+        )));
     }
     let by_hand = changes.iter().find_map(|(key, change)| {
         Some((
@@ -106,33 +106,27 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
         ))
     });
     if let Some((key, summary, author, true)) = by_hand {
-        return Some(Stop::escalate(
-            "CommitNotFound",
-            format!(
-                "{key} {summary}, and regraft cannot trace that to a commit; the change was made by {author}"
-            ),
-        ));
+        return Some(PageReason::CommitNotFound(format!(
+            "{key} {summary}, and regraft cannot trace that to a commit; the change was made by {author}"
+        )));
     }
     if let Some((key, summary, author, _)) = by_hand {
-        return Some(Stop::escalate(
-            CHANGED_OUTSIDE_GIT,
-            format!(
-                "{key} {summary} without a commit, so regraft has nothing to revert; the change was made by {author}"
-            ),
-        ));
+        return Some(PageReason::ChangedOutsideGit(format!(
+            "{key} {summary} without a commit, so regraft has nothing to revert; the change was made by {author}"
+        )));
     }
     let has = |change| {
         findings(case).any(|(_, finding)| finding.change == change && finding.outside.is_empty())
     };
-    let (reason, why) = if has(finding::Change::Changed) {
-        deployer
-            .repository
-            .is_none()
-            .then(|| ("NoRepository", deployer.unread.clone()))?
+    let (reason, why): (fn(String) -> PageReason, _) = if has(finding::Change::Changed) {
+        if deployer.repository.is_some() {
+            return None;
+        }
+        (PageReason::NoRepository, deployer.unread.clone())
     } else if has(finding::Change::Unknown) && !changes.is_empty() {
         let window = case.application.policy.verify_for;
         (
-            "NoVerifiedRevision",
+            PageReason::NoVerifiedRevision,
             format!("regraft knows no earlier revision that was healthy for {window}"),
         )
     } else {
@@ -146,12 +140,9 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
         .first()
         .map(|(key, change)| format!(": {key} {}", change.summary))
         .unwrap_or_default();
-    Some(Stop::escalate(
-        reason,
-        format!(
-            "the application has been failing since {tool} applied {revision}{change}; revert that yourself, because {why}"
-        ),
-    ))
+    Some(reason(format!(
+        "the application has been failing since {tool} applied {revision}{change}; revert that yourself, because {why}"
+    )))
 }
 
 /// Why regraft cannot commit a drafted action for another tool's application.

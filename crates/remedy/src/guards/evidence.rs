@@ -1,58 +1,17 @@
-//! The guard Evidence: is the evidence fresh and complete (I7)?
+//! Is the evidence fresh and complete (I7)?
 
-use super::{passed, propose, refused, wait, wait_or_refuse};
 use crate::case::{Basis, Case};
-use crate::explain::doubts::{
-    cause_elsewhere, coinciding_failure, doubt, unconfirmed_coinciding_failure,
-};
-use crate::history::InputHistory;
 use crate::message::in_words;
+use crate::reasons::{Pending, WaitReason};
 use crate::storm::storm_ended_at;
 use regraft_model::finding::TargetStatus;
-use regraft_model::{
-    ClusterName, Finding, Guard, GuardResult, Health, Seconds, TargetKey, Timestamp,
-};
+use regraft_model::{ClusterName, Finding, Health, Seconds, TargetKey, Timestamp};
 
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
 const RESTARTS_WITHIN: Seconds = Seconds(330);
 
-/// Waits while no cluster shows the failure, and then refuses: unknown or stale evidence proves nothing.
-/// Requires approval if the evidence also supports another cause. If an unchanged workload fails too, a commit that is only a
-/// likely cause is refused.
-pub(super) fn evidence(case: &Case<'_>, states: &InputHistory<'_>) -> GuardResult {
-    if let Some(result) = incomplete(case) {
-        return result;
-    }
-    if !still_fails(case) {
-        let reason = "none of its workloads is failing right now";
-        return wait_for(case, case.incident.targets.keys(), reason.to_owned());
-    }
-    if let Some(reason) = coinciding_failure(case) {
-        if case.basis == Basis::Earlier && !case.incident.is_approved() {
-            return refused(Guard::Evidence, reason);
-        }
-        return propose(Guard::Evidence, reason);
-    }
-    if let Some((until, reason)) = unconfirmed_coinciding_failure(case) {
-        return wait(Guard::Evidence, case.now, until, reason);
-    }
-    if let Some(reason) = doubt(case, states) {
-        return propose(Guard::Evidence, reason);
-    }
-    passed(
-        Guard::Evidence,
-        format!("{}, and only the new pods are failing", sight(case)),
-    )
-}
-
-/// The same for an outage, whose graph has given `result`.
-pub(super) fn of_outage(case: &Case<'_>, result: GuardResult) -> GuardResult {
-    let doubt = || cause_elsewhere(case).map(|reason| propose(Guard::Evidence, reason));
-    incomplete(case).or_else(doubt).unwrap_or(result)
-}
-
 /// Says which clusters a decision rests on.
-pub(super) fn sight(case: &Case<'_>) -> String {
+pub(crate) fn sight(case: &Case<'_>) -> String {
     match Vec::from_iter(away(case).map(ClusterName::as_str)).as_slice() {
         [] => format!("regraft can see all clusters ({})", clusters(case).count()),
         names => format!(
@@ -63,16 +22,15 @@ pub(super) fn sight(case: &Case<'_>) -> String {
 }
 
 /// The wait for the victims of a storm, or for a cluster that cannot be seen.
-fn incomplete(case: &Case<'_>) -> Option<GuardResult> {
-    if let Some(until) = victims_recover_by(case).filter(|until| case.now < *until) {
-        let reason = "workloads are still recovering from the mass failure";
-        return Some(wait(Guard::Evidence, case.now, until, reason));
+pub(crate) fn missing_evidence(case: &Case<'_>) -> Option<Pending> {
+    match victims_recover_by(case) {
+        Some(until) if case.now < until => Some(Pending::until(until, WaitReason::StormVictims)),
+        _ => awaited_clusters(case),
     }
-    awaited_clusters(case)
 }
 
 /// The wait for clusters that are back in a moment, or for the incident's own if all of them are away.
-pub(super) fn awaited_clusters(case: &Case<'_>) -> Option<GuardResult> {
+pub(super) fn awaited_clusters(case: &Case<'_>) -> Option<Pending> {
     let own = case.incident.targets.keys();
     let unseen = if own.clone().all(|cluster| is_away(case, cluster)) {
         Vec::from_iter(own)
@@ -80,12 +38,12 @@ pub(super) fn awaited_clusters(case: &Case<'_>) -> Option<GuardResult> {
         Vec::from_iter(clusters(case).filter(|cluster| !is_seen(status(case, cluster))))
     };
     let names = Vec::from_iter(unseen.iter().map(|cluster| cluster.as_str()));
-    let reason = format!("regraft cannot see {}", in_words(&names));
+    let reason = WaitReason::ClustersUnseen(in_words(&names));
     (!unseen.is_empty()).then(|| wait_for(case, unseen.into_iter(), reason))
 }
 
-/// Waits for a fault in the incident's clusters to pass, as long as for a rollout, and then refuses.
-pub(crate) fn wait_for_clusters(case: &Case<'_>, reason: String) -> GuardResult {
+/// Waits for a fault in the incident's clusters to pass, as long as for a rollout, and then pages.
+pub(crate) fn wait_for_clusters(case: &Case<'_>, reason: WaitReason) -> Pending {
     wait_for(case, case.incident.targets.keys(), reason)
 }
 
@@ -129,12 +87,12 @@ pub(crate) fn still_fails(case: &Case<'_>) -> bool {
 fn wait_for<'a>(
     case: &Case<'_>,
     clusters: impl Iterator<Item = &'a ClusterName>,
-    reason: String,
-) -> GuardResult {
+    reason: WaitReason,
+) -> Pending {
     let deadline = clusters
         .map(|cluster| unseen_deadline(case, cluster))
         .fold(case.rollout_deadline(), Timestamp::max);
-    wait_or_refuse(case, deadline, reason)
+    Pending::or_page_at(case, deadline, reason)
 }
 
 /// When the wait for an unreachable cluster ends: `rolloutWait` after it was last seen. Even in an old incident, a cluster that

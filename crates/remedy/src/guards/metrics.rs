@@ -1,9 +1,10 @@
 //! The guard Evidence for signals: are the metrics fresh, and does the signal still fire?
 
 use super::evidence::{awaited_clusters, away, clusters, is_away, is_seen, sight, status};
-use super::{passed, wait, wait_or_refuse};
+use super::{passed, wait_or_refuse};
 use crate::case::Case;
 use crate::explain::findings;
+use crate::reasons::{Pending, WaitReason};
 use regraft_model::finding::AppliedInputs;
 use regraft_model::{ClusterName, Guard, GuardResult, Signal, SignalClass};
 
@@ -65,17 +66,14 @@ fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName
 }
 
 /// Waits if no commit explains a failure and more memory may fix it. The memory limit has its own incident.
-pub(crate) fn memory_first(case: &Case<'_>) -> Option<GuardResult> {
+pub(crate) fn memory_first(case: &Case<'_>) -> Option<Pending> {
     let failing = findings(case).map(|(_, finding)| &finding.symptom.workload);
     let failing: Vec<_> = failing.collect();
     let mut killed = signals_of(case, SignalClass::OutOfMemory);
     let (cluster, killed) = killed.find(|(_, signal)| failing.contains(&&signal.workload))?;
     let deadline = case.rollout_deadline();
-    let reason = format!(
-        "regraft first tries a higher memory limit for the workload ({cluster}: {})",
-        killed.evidence
-    );
-    (case.now < deadline).then(|| wait(Guard::Evidence, case.now, deadline, reason))
+    let reason = WaitReason::MemoryLimitFirst(cluster.clone(), killed.evidence.clone());
+    (case.now < deadline).then(|| Pending::until(deadline, reason))
 }
 
 /// Holds a restart back while a release is not verified: its revert must stay possible.
@@ -87,7 +85,10 @@ pub(crate) fn restart_of_unverified(case: &Case<'_>) -> Option<GuardResult> {
 
 /// Waits until regraft sees a cluster of the incident, and refuses at the deadline.
 pub(crate) fn clusters_reachable(case: &Case<'_>) -> GuardResult {
-    awaited_clusters(case).unwrap_or_else(|| passed(Guard::Evidence, sight(case)))
+    match awaited_clusters(case) {
+        Some(pending) => pending.guard_result(),
+        None => passed(Guard::Evidence, sight(case)),
+    }
 }
 
 /// Waits for missing metrics, and refuses at the deadline: regraft never acts on stale metrics.

@@ -22,7 +22,8 @@ pub use dangerous::dangers;
 pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};
 pub(crate) use deployer::{cannot_edit, outside_git, reported as deployer_status};
 pub(crate) use evidence::{
-    away, clusters, is_away, is_seen, status, still_fails, wait_for_clusters,
+    away, clusters, is_away, is_seen, missing_evidence, sight, status, still_fails,
+    wait_for_clusters,
 };
 pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};
 pub use rates::limit_ends_at;
@@ -31,9 +32,11 @@ pub(crate) use shared::{also_restored, is_below, is_included};
 pub use veto::{is_unwanted, unwanted_since};
 
 use crate::case::Case;
+use crate::disposition::{Disposition, Suspect};
 use crate::edit::diff_hash;
 use crate::history::InputHistory;
 use crate::pipeline::Change;
+use crate::reasons::PageReason;
 use regraft_model::plan::{Answer, Choice};
 use regraft_model::{Guard, GuardResult, Seconds, SignalClass, Timestamp};
 
@@ -48,20 +51,27 @@ pub(crate) fn before_blame(case: &Case<'_>) -> Vec<GuardResult> {
     vec![isolated.unwrap_or(suspended), preconditions::frozen(case)]
 }
 
-/// The guards that run once a commit may be to blame. An outage brings its own evidence.
+/// The guards that run once a commit is the suspect. The first one reports the disposition.
 pub(crate) fn before_plan(
     case: &Case<'_>,
     states: &InputHistory<'_>,
-    of_outage: Option<GuardResult>,
+    suspect: &Suspect,
+    disposition: &Disposition,
 ) -> Vec<GuardResult> {
-    let evidence = match of_outage {
-        Some(result) => evidence::of_outage(case, result),
-        None => evidence::evidence(case, states),
+    let reported = match disposition {
+        Disposition::Wait(pending) => Some(pending.guard_result()),
+        Disposition::Page(PageReason::NoRule) => {
+            for_older_members(case, playbook::allows_rollback(case))
+        }
+        Disposition::Page(reason) => Some(refused(Guard::Evidence, reason.to_string())),
+        Disposition::Propose(Some(doubt)) => Some(propose(Guard::Evidence, &doubt.text)),
+        // The guard Playbook reports a lack of confidence.
+        Disposition::Revert | Disposition::Propose(None) | Disposition::Superseded(_) => {
+            Some(passed(Guard::Evidence, &suspect.evidence))
+        }
     };
-    vec![
-        evidence,
-        preconditions::storm(case, &states.suspect_commits()),
-    ]
+    let storm = preconditions::storm(case, &states.suspect_commits());
+    reported.into_iter().chain([storm]).collect()
 }
 
 /// The guards of every change, in the order in which a refusal is reported.

@@ -8,6 +8,7 @@ use crate::explain::{Recovery, findings, recovery, repaired, suspect_objects};
 use crate::history::{InputHistory, digests, find_object};
 use crate::message::PLAN_TRAILER;
 use crate::pipeline::{Change, held_back, run, run_draft, stopped};
+use crate::reasons::WaitReason;
 use crate::{bots, guards, revert};
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::Attempt;
@@ -54,8 +55,7 @@ pub(crate) fn take_back(
         Some(true) => None,
         Some(false) => Some(ENDED_LATE.to_owned()),
         None => {
-            let reason = "no cluster has reported yet whether the failure continues".to_owned();
-            results.push(guards::wait_for_clusters(case, reason));
+            results.push(guards::wait_for_clusters(case, WaitReason::NoReport).guard_result());
             return held_back(results);
         }
     };
