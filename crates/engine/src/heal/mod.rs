@@ -11,11 +11,10 @@ mod admission;
 mod advance;
 mod alerts;
 mod bots;
+mod clusters;
 mod commit;
 mod decide;
 mod deployer;
-mod effect;
-mod harm;
 mod history;
 mod ladder;
 mod lost_push;
@@ -35,7 +34,6 @@ mod signals;
 mod silence;
 mod storm;
 mod trial;
-mod unseen;
 mod verify;
 mod veto;
 mod wait;
@@ -198,7 +196,7 @@ impl Remediation {
         }
 
         if now > step.deadline() && !step.awaits_forge() && !step.awaits_other_repair() {
-            let next = step.unseen_timed_out().or_else(|| step.rung_timed_out());
+            let next = verify::Verifier::new(step).and_then(|verifier| verifier.timed_out());
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
         }

@@ -1,21 +1,15 @@
-//! Opens an incident for each outage, and judges its repair by the impact.
+//! Opens an incident for each outage, and follows its impact.
 //!
 //! Expected flow: the member that works on the prime suspect's target opens the incident. Without a suspect, the one that works on
-//! the deepest failing service does. A revert after which the impact goes on is taken back.
-//! Guarantees: a revert is verified, or taken back, only on fresh evidence of the impact (I7).
+//! the deepest failing service does.
 
-use super::ladder::climb;
-use super::{Healer, Step, end, open_timeout};
+use super::{Healer, Step, open_timeout};
 use crate::{Facts, Intent, Outbox};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Blame, ImpactKind, MOUNT_DELAY};
-use regraft_model::incident::OutcomeKind;
-use regraft_model::{
-    ApplicationName, Finding, Incident, Mode, ObjectKey, Phase, Seconds, TargetKey, Timestamp,
-};
+use regraft_model::{ApplicationName, Finding, Incident, Mode, Phase, TargetKey};
 use regraft_remedy::{Outage, Recovery, is_repaired_by, recovery};
-use regraft_state::command::{Command, Fault, Transition};
-use std::collections::{BTreeMap, BTreeSet};
+use regraft_state::command::{Command, Fault};
+use std::collections::BTreeMap;
 
 impl Healer {
     /// Opens, joins or updates the incidents that the outages ask of this member's targets.
@@ -152,56 +146,6 @@ impl Step<'_> {
         self.recoveries().all(|recovery| recovery == Recovery::Over)
     }
 
-    /// A clause for each impact that is over; empty for an incident without an outage.
-    pub(super) fn describe_recovery(&self) -> String {
-        let clauses = self.incident.outages().map(|(_, blame)| {
-            let origin = blame.origin.qualified_name();
-            match blame.impact.kind {
-                ImpactKind::Errors => format!("; the requests to {origin} succeed again"),
-                ImpactKind::Alert => format!("; the alert for {origin} has ended"),
-                ImpactKind::Latency => format!("; {origin} responds in time again"),
-                ImpactKind::ErrorLines => format!("; {origin} no longer logs the errors"),
-                ImpactKind::LostTraffic => format!("; {origin} gets its requests again"),
-                ImpactKind::StalledWork => format!("; {origin} is making progress again"),
-                ImpactKind::FailedChecks => format!("; the checks of {origin} pass again"),
-                ImpactKind::Pods => format!("; the pods of {origin} are ready again"),
-            }
-        });
-        String::from_iter(BTreeSet::from_iter(clauses))
-    }
-
-    /// The next step for a revert that has been applied and healthy since a time, while the impact is not over.
-    pub(super) fn judge_by_impact(
-        &self,
-        healthy_since: Timestamp,
-        applied: &str,
-    ) -> Option<Transition> {
-        let needed = self
-            .incident
-            .outages()
-            .map(|(_, blame)| {
-                Seconds(blame.impact.lag.0 + time_to_take_effect(blame, healthy_since).0)
-            })
-            .max()?;
-        let all = Vec::from_iter(self.recoveries());
-        if self.now < healthy_since.plus(needed) || all.contains(&Recovery::Unknown) {
-            return None;
-        }
-        let has_helped = all
-            .iter()
-            .any(|recovery| !matches!(recovery, Recovery::None(_)));
-        let evidence = all.iter().find_map(|recovery| match recovery {
-            Recovery::Partial(evidence) | Recovery::None(evidence) => Some(evidence),
-            Recovery::Over | Recovery::Unknown => None,
-        })?;
-        if has_helped {
-            // The rest is another outage, and gets its own incident.
-            let message = format!("{applied}, and has helped in part; {evidence}");
-            return Some(end(OutcomeKind::Unverified, message, vec![]));
-        }
-        Some(climb(self, evidence))
-    }
-
     /// Whether another incident repairs the failing pods, or has just ended. That one pages if its repair fails.
     pub(super) fn awaits_other_repair(&self) -> bool {
         let is_current = |other: &Incident| match other.ended_at {
@@ -223,39 +167,11 @@ impl Step<'_> {
         (needs_impact && !is_shown).then(|| "the failure no longer shows in the metrics".to_owned())
     }
 
-    fn recoveries(&self) -> impl Iterator<Item = Recovery> {
+    pub(super) fn recoveries(&self) -> impl Iterator<Item = Recovery> {
         let outages = self
             .incident
             .outages()
             .filter(|(cluster, _)| !self.skips(cluster));
         outages.map(|(cluster, blame)| recovery(&self.state.statuses, cluster, blame))
-    }
-}
-
-/// How long Kubernetes may take to bring all restored objects to the pods.
-pub(super) fn time_to_take_effect(blame: &Blame, applied_at: Timestamp) -> Seconds {
-    let failed_s = applied_at
-        .millis_since(blame.impact.since)
-        .max(0)
-        .unsigned_abs()
-        / 1000;
-    let failed_for = Seconds(failed_s + blame.impact.lag.0);
-    let delays = blame
-        .objects
-        .iter()
-        .map(|object| time_to_reach_pods(object, failed_for));
-    delays.max().unwrap_or_default()
-}
-
-fn time_to_reach_pods(object: &ObjectKey, failed_for: Seconds) -> Seconds {
-    /// The longest pause of a controller whose pods are refused.
-    const MAX_BACKOFF: Seconds = Seconds(1000);
-    match object.kind.as_str() {
-        _ if object.holds_settings() => MOUNT_DELAY,
-        // No controller watches these. Its pauses double, so the next one is as long as all before it.
-        "ResourceQuota" | "LimitRange" | "ServiceAccount" | "PriorityClass" | "Namespace" => {
-            failed_for.min(MAX_BACKOFF)
-        }
-        _ => Seconds(0),
     }
 }

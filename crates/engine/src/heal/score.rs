@@ -62,7 +62,7 @@ impl Remediation {
             return None;
         }
         if incident.committed.is_some() {
-            return step.grade_repair(*outcome);
+            return super::verify::Verifier::new(step)?.grade(*outcome);
         }
         let ends_without_repair =
             matches!(outcome, OutcomeKind::Recovered | OutcomeKind::Superseded);

@@ -29,17 +29,19 @@ const FIRST_DECISION: Seconds = Seconds(10);
 impl Remediation {
     /// The page of an incident that must not stay silent any longer.
     pub(super) fn due_page(&mut self, step: &Step<'_>) -> Option<Transition> {
+        let pager = Pager { step };
         let page = self
-            .page_for_fault(step)
-            .or_else(|| step.page_for_next_failure());
-        page.filter(|_| step.may_page())
+            .page_for_fault(&pager)
+            .or_else(|| pager.page_for_next_failure());
+        page.filter(|_| pager.may_page())
     }
 
-    fn page_for_fault(&mut self, step: &Step<'_>) -> Option<Transition> {
+    fn page_for_fault(&mut self, pager: &Pager<'_>) -> Option<Transition> {
+        let step = pager.step;
         let (now, incident) = (step.now, step.incident);
         let is_idle = incident.phase != Phase::Committed
             && incident.class.signal().is_none()
-            && step.is_confirmed();
+            && pager.is_confirmed();
         // An outage opens its incident before it is confirmed.
         let first = if incident.is_outage() || incident.repairs().next().is_some() {
             now
@@ -53,8 +55,8 @@ impl Remediation {
         let is_due = self
             .idle_since
             .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
-            || (step.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
-        if !is_due || step.has_paged() || step.state.is_planted(Bug::SilentWait) {
+            || (pager.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
+        if !is_due || pager.has_paged() || step.state.is_planted(Bug::SilentWait) {
             return None;
         }
         if incident.phase == Phase::Open && self.with_case(step, &step.empty_history(), is_covered)
@@ -66,7 +68,7 @@ impl Remediation {
                 return Some(waiting_step(StepReason::Paged, &incident.waits_for, vec![]));
             }
             Phase::Committed => {
-                let origin = step.outages().next().map(|outage| {
+                let origin = pager.outages().next().map(|outage| {
                     let (origin, cluster) = (&outage.origin, &outage.cluster);
                     format!(
                         " ({} in {cluster}: {})",
@@ -88,26 +90,36 @@ impl Remediation {
     }
 }
 
-impl Step<'_> {
+/// Reads whether the failure of an incident shows, for how long, and whether people have heard of it.
+struct Pager<'a> {
+    step: &'a Step<'a>,
+}
+
+impl Pager<'_> {
     fn outages(&self) -> impl Iterator<Item = &Outage> {
-        let all = self.state.outages.iter();
-        all.filter(|outage| outage.concerns(self.incident))
+        let all = self.step.state.outages.iter();
+        all.filter(|outage| outage.concerns(self.step.incident))
     }
 
     /// The current findings of the workloads that the incident is about.
     fn findings(&self) -> impl Iterator<Item = &Finding> {
-        self.incident.targets.iter().flat_map(|(cluster, known)| {
-            let current = self
-                .status_in(cluster)
-                .into_iter()
-                .flat_map(|status| &status.findings);
-            current.filter(|finding| {
-                self.incident.request.is_some()
-                    || known
-                        .iter()
-                        .any(|known| known.failing() == finding.failing())
+        self.step
+            .incident
+            .targets
+            .iter()
+            .flat_map(|(cluster, known)| {
+                let current = self
+                    .step
+                    .status_in(cluster)
+                    .into_iter()
+                    .flat_map(|status| &status.findings);
+                current.filter(|finding| {
+                    self.step.incident.request.is_some()
+                        || known
+                            .iter()
+                            .any(|known| known.failing() == finding.failing())
+                })
             })
-        })
     }
 
     /// Whether the failure shows now, or did until its clusters went away.
@@ -115,30 +127,35 @@ impl Step<'_> {
         self.findings().next().is_some()
             || self.troubles().any(|(finding, _)| finding.outage.is_none())
             || self.outages().any(Outage::is_confirmed)
-            || self.clusters_in_sight().next().is_none()
+            || self.step.clusters_in_sight().next().is_none()
     }
 
     /// The incident's findings whose pods are not well yet. A rollout and a new member hide the current findings for a while.
     fn troubles(&self) -> impl Iterator<Item = (&Finding, &Trouble)> {
-        self.incident.targets.iter().flat_map(|(cluster, known)| {
-            let status = self
-                .status_in(cluster)
-                .filter(|status| recovered_since(known, status).is_none() && !self.skips(cluster));
-            known.iter().filter_map(move |finding| {
-                Some((
-                    finding,
-                    status?.troubles.get(&finding.failing().to_string())?,
-                ))
+        self.step
+            .incident
+            .targets
+            .iter()
+            .flat_map(|(cluster, known)| {
+                let status = self.step.status_in(cluster).filter(|status| {
+                    recovered_since(known, status).is_none() && !self.step.skips(cluster)
+                });
+                known.iter().filter_map(move |finding| {
+                    Some((
+                        finding,
+                        status?.troubles.get(&finding.failing().to_string())?,
+                    ))
+                })
             })
-        })
     }
 
     fn is_felt_too_long(&self) -> bool {
         let is_down = self.findings().any(|finding| finding.availability.is_down);
-        self.outages().any(|outage| outage.is_overdue(self.now))
+        self.outages()
+            .any(|outage| outage.is_overdue(self.step.now))
             || self.troubles().any(|(finding, trouble)| {
                 (is_down || finding.availability.is_down)
-                    && self.now >= trouble.since.plus(MAX_SUFFERING)
+                    && self.step.now >= trouble.since.plus(MAX_SUFFERING)
             })
     }
 
@@ -148,8 +165,9 @@ impl Step<'_> {
             .findings()
             .filter_map(|finding| finding.trouble.as_ref());
         let began = troubles.map(|trouble| trouble.since).max();
-        let own = self.incident;
+        let own = self.step.incident;
         let mut earlier = self
+            .step
             .state
             .incidents
             .values()
@@ -159,6 +177,7 @@ impl Step<'_> {
                 let is_alike =
                     other.application == own.application && other.class.shares_cause(own.class);
                 let is_heard = self
+                    .step
                     .sources
                     .application(&other.application)
                     .is_some_and(|found| found.mode != Mode::Observe);
@@ -168,13 +187,14 @@ impl Step<'_> {
     }
 
     fn may_page(&self) -> bool {
-        let incident = self.incident;
+        let incident = self.step.incident;
         let is_muted = self
+            .step
             .alert_hold(None)
             .is_some_and(|hold| matches!(hold.kind, HoldKind::Silenced | HoldKind::Starting));
         can_page(incident)
             && !(is_muted || is_silenced(incident))
-            && (self.application.mode != Mode::Observe || incident.is_asked_for())
+            && (self.step.application.mode != Mode::Observe || incident.is_asked_for())
     }
 }
 

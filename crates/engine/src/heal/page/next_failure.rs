@@ -2,24 +2,24 @@
 //!
 //! Guarantees: each such failure pages once, within a minute. A caller of a workload that the incident is about is no new failure.
 
-use super::MAX_IDLE;
-use crate::heal::{Step, waiting_step};
+use super::{MAX_IDLE, Pager};
+use crate::heal::waiting_step;
 use regraft_model::waiting::is_held_by_storm;
 use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason};
 use regraft_state::command::Transition;
 
-impl Step<'_> {
+impl Pager<'_> {
     /// The page for a workload that began to fail after the incident had opened.
     pub(super) fn page_for_next_failure(&self) -> Option<Transition> {
-        let incident = self.incident;
+        let incident = self.step.incident;
         // Before its first page, a waiting incident pages by its own clock.
         let is_occupied = matches!(incident.phase, Phase::Proposed | Phase::Committed)
             || incident.has_paged_since(incident.opened_at);
         if !is_occupied || incident.class.signal().is_some() || is_held_by_storm(incident) {
             return None;
         }
-        let (cluster, finding) = self.application.clusters.iter().find_map(|cluster| {
-            let mut findings = self.status_in(cluster)?.findings.iter();
+        let (cluster, finding) = self.step.application.clusters.iter().find_map(|cluster| {
+            let mut findings = self.step.status_in(cluster)?.findings.iter();
             Some((
                 cluster,
                 findings.find(|finding| self.is_unannounced(finding))?,
@@ -30,23 +30,25 @@ impl Step<'_> {
             "{workload} also fails with {class} in {cluster}, and regraft handles that failure only after the current one"
         );
         let wait = self
+            .step
             .wait_for("the end of this incident", reason)
             .way_out(format!("commit a fix for {}", workload.name));
         Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
     }
 
     fn is_unannounced(&self, finding: &Finding) -> bool {
-        let (incident, confirm_for) = (self.incident, self.application.policy.confirm_for);
+        let (incident, confirm_for) =
+            (self.step.incident, self.step.application.policy.confirm_for);
         let began = finding
             .trouble
             .as_ref()
             .map_or(finding.since, |trouble| trouble.since);
         let confirmed_at = began.plus(confirm_for);
-        let mut open = self.state.open_incidents(&incident.application);
+        let mut open = self.step.state.open_incidents(&incident.application);
         // An impact gets the incident of its outage.
         !finding.symptom.class.is_measured()
             && confirmed_at > incident.opened_at
-            && self.now >= finding.since.max(began).plus(confirm_for).plus(MAX_IDLE)
+            && self.step.now >= finding.since.max(began).plus(confirm_for).plus(MAX_IDLE)
             && !incident.has_paged_since(confirmed_at)
             && !open.any(|other| covers(other, finding))
     }

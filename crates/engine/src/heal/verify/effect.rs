@@ -3,35 +3,30 @@
 //! Expected flow: step `NotInEffect` for a late repair, step `Stalled` and a page once it needs a person, step `InEffect`.
 //! Guarantees: regraft keeps a repair that has not arrived. Its verification has its whole time from its arrival on.
 
-use super::deployer::awaits_write;
-use super::verify::{Verification, is_repaired};
-use super::{Step, end, verify_deadline, waiting_step};
+use super::{Verification, Verifier, is_repaired};
 use crate::Bug;
 use crate::deployed::{DeployPhase, Deployed};
+use crate::heal::deployer::awaits_write;
+use crate::heal::{end, verify_deadline, waiting_step};
 use regraft_model::StepReason::{InEffect, NotInEffect, Stalled};
 use regraft_model::deployer::ObstacleKind;
 use regraft_model::finding::{Holdup, SyncState, TargetStatus};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Action, Footprint};
 use regraft_model::waiting::{MAX_ARRIVAL, awaits_effect, is_stalled};
-use regraft_model::{ClusterName, Finding, Phase, Plan, Seconds, TreeId};
+use regraft_model::{ClusterName, Finding, Phase, Seconds, TreeId};
 use regraft_state::command::Transition;
 
 /// A holdup counts after this time, or after `confirmFor` if that is shorter. Controllers need a moment to see a commit.
 const GRACE: Seconds = Seconds(30);
 
-impl Step<'_> {
+impl Verifier<'_> {
     /// What keeps the repair from the users of a cluster. `tree` is the application's at the head.
-    pub(super) fn holdup_in(
-        &self,
-        cluster: &ClusterName,
-        plan: &Plan,
-        tree: &TreeId,
-    ) -> Option<Holdup> {
+    pub(super) fn holdup_in(&self, cluster: &ClusterName, tree: &TreeId) -> Option<Holdup> {
         let holdup = |reason: String, needs_person| {
             let way_out = format!(
                 "fix the problem that `regraft describe application {}` shows",
-                plan.application
+                self.plan.application
             );
             Some(Holdup {
                 reason,
@@ -39,7 +34,7 @@ impl Step<'_> {
                 needs_person,
             })
         };
-        let status = self.status_in(cluster);
+        let status = self.step.status_in(cluster);
         let Some(status) = status.filter(|status| status.is_seen()) else {
             return holdup(
                 "regraft cannot see that cluster".to_owned(),
@@ -49,16 +44,16 @@ impl Step<'_> {
         let deployed = Deployed::of(status);
         let is_applied = deployed.inputs.is_some_and(|applied| applied.tree == *tree);
         let of_pods = self
-            .holdup_of_objects(status, plan)
-            .or_else(|| self.holdup_of_companion(status, plan));
+            .holdup_of_objects(status)
+            .or_else(|| self.holdup_of_companion(status));
         if let Some(of_pods) = of_pods.filter(|_| is_applied) {
             return Some(of_pods.clone());
         }
         // An earlier deletion that awaits confirmation holds no repair up.
         let only_awaits_pruning =
-            deployed.awaits_pruning && plan.edits.iter().all(|edit| edit.after.is_some());
+            deployed.awaits_pruning && self.plan.edits.iter().all(|edit| edit.after.is_some());
         // A sync that waits for healthy pods never ends if the restored ones fail.
-        let has_result = deployed.is_complete() || self.failure_after(plan, status).is_some();
+        let has_result = deployed.is_complete() || self.failure_after(status).is_some();
         let obstacle = status
             .deployer
             .as_ref()
@@ -87,12 +82,8 @@ impl Step<'_> {
     }
 
     /// The holdup of an object that the plan changes, or that has to recover.
-    pub(super) fn holdup_of_objects<'s>(
-        &self,
-        status: &'s TargetStatus,
-        plan: &Plan,
-    ) -> Option<&'s Holdup> {
-        let is_awaited = |key: &String| match plan.action.footprint() {
+    pub(super) fn holdup_of_objects<'s>(&self, status: &'s TargetStatus) -> Option<&'s Holdup> {
+        let is_awaited = |key: &String| match self.plan.action.footprint() {
             Footprint::Files(files) => {
                 let mut outages = self.incident.outages();
                 files.suspect_inputs.contains_key(key)
@@ -101,7 +92,7 @@ impl Step<'_> {
             }
             // Replicas need no rollout.
             Footprint::Value(change) => {
-                plan.action.scale().is_none() && change.object.to_string() == *key
+                self.plan.action.scale().is_none() && change.object.to_string() == *key
             }
             Footprint::Operation(_) => false,
         };
@@ -115,13 +106,9 @@ impl Step<'_> {
     }
 
     /// A reverted workload may fail until the others of its release are back too. Those have no unverified change any more.
-    pub(super) fn holdup_of_companion<'s>(
-        &self,
-        status: &'s TargetStatus,
-        plan: &Plan,
-    ) -> Option<&'s Holdup> {
-        let may_depend = matches!(plan.action, Action::Rollback(_))
-            && self.failure_after(plan, status).is_some()
+    pub(super) fn holdup_of_companion<'s>(&self, status: &'s TargetStatus) -> Option<&'s Holdup> {
+        let may_depend = matches!(self.plan.action, Action::Rollback(_))
+            && self.failure_after(status).is_some()
             && !self.state.is_planted(Bug::JudgedEarly);
         let is_restored = |key: &str| {
             status
@@ -136,13 +123,9 @@ impl Step<'_> {
     }
 
     /// A failure of a repaired workload with its new inputs. The impact alone decides about the requests of an outage.
-    pub(super) fn failure_after<'s>(
-        &self,
-        plan: &Plan,
-        status: &'s TargetStatus,
-    ) -> Option<&'s Finding> {
+    pub(super) fn failure_after<'s>(&self, status: &'s TargetStatus) -> Option<&'s Finding> {
         status.findings.iter().find(|finding| {
-            is_repaired(plan, finding)
+            is_repaired(self.plan, finding)
                 && !awaits_write(status, finding.failing())
                 && !(self.incident.is_outage() && finding.symptom.class.is_measured())
         })
@@ -162,8 +145,8 @@ impl Step<'_> {
         let blocked_since = holdup
             .needs_person
             .then(|| *verification.blocked_since.get_or_insert(now));
-        let commit = incident.committed.as_ref()?.short();
-        let wait = self.wait_for(
+        let commit = self.committed.short();
+        let wait = self.step.wait_for(
             format!("{commit} to take effect in {cluster}"),
             holdup.reason,
         );
@@ -184,14 +167,16 @@ impl Step<'_> {
         // An incident keeps few steps.
         let reported = incident.steps.last().filter(|_| awaits_effect(incident));
         let is_due = now >= reported.map_or(since, |step| step.at).plus(grace);
-        (is_due && !self.shows(&wait)).then(|| waiting_step(NotInEffect, wait, vec![]))
+        (is_due && !self.step.shows(&wait)).then(|| waiting_step(NotInEffect, wait, vec![]))
     }
 
     /// Records that a late repair has arrived.
-    pub(super) fn arrival(&self) -> Option<Transition> {
+    pub(super) fn arrival(&self) -> Transition {
         let until = verify_deadline(self.sources, self.now, &self.application.name);
-        let wait = self.wait_for("its verification", "the repair is in effect now");
-        awaits_effect(self.incident).then(|| waiting_step(InEffect, wait.until(until), vec![]))
+        let wait = self
+            .step
+            .wait_for("its verification", "the repair is in effect now");
+        waiting_step(InEffect, wait.until(until), vec![])
     }
 
     /// Whether the application needs its lock, or an incident, for something else.
@@ -202,34 +187,14 @@ impl Step<'_> {
                 .trouble
                 .as_ref()
                 .is_some_and(|trouble| trouble.since > own.opened_at)
-                && own
-                    .plan
-                    .as_ref()
-                    .is_some_and(|plan| !is_repaired(plan, finding))
+                && !is_repaired(self.plan, finding)
         };
         let mut others = self.state.open_incidents(&own.application);
         others.any(|other| other.phase == Phase::Planned)
             || clusters.any(|cluster| {
-                self.status_in(cluster)
+                self.step
+                    .status_in(cluster)
                     .is_some_and(|status| status.findings.iter().any(is_other))
             })
-    }
-
-    /// The incident's clusters, without those that are away.
-    pub(super) fn clusters_in_sight(&self) -> impl Iterator<Item = &ClusterName> {
-        self.incident
-            .targets
-            .keys()
-            .filter(|cluster| !self.is_away(cluster))
-    }
-
-    /// Whether a cluster is left out of a verdict: it is away, and another one of the incident is not.
-    pub(super) fn skips(&self, cluster: &ClusterName) -> bool {
-        self.is_away(cluster) && self.clusters_in_sight().next().is_some()
-    }
-
-    fn is_away(&self, cluster: &ClusterName) -> bool {
-        self.incident
-            .goes_on_without(self.status_in(cluster), self.now)
     }
 }

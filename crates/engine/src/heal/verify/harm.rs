@@ -3,15 +3,16 @@
 //! Expected flow: step `MadeWorse` and a page, the take-back without any limit, and an escalation once that serves.
 //! Guarantees: only a confirmed symptom counts, and only in a cluster where the repair is in effect.
 
-use super::deployer::awaits_write;
-use super::ladder::climb;
-use super::verify::{Verification, is_repaired};
-use super::{Step, end, waiting_step};
+use super::impact::time_to_take_effect;
+use super::{Verification, Verifier, is_repaired};
+use crate::heal::deployer::awaits_write;
+use crate::heal::ladder::climb;
+use crate::heal::{end, waiting_step};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Contrast, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{PUSH_DEADLINE, arrived_at};
-use regraft_model::{Finding, ObjectKey, Plan, Ratio, Seconds, StepReason, TargetKey, Timestamp};
+use regraft_model::{Finding, ObjectKey, Ratio, Seconds, StepReason, TargetKey, Timestamp};
 use regraft_remedy::spec;
 use regraft_state::command::Transition;
 
@@ -30,19 +31,18 @@ struct ErrorsAfterRepair<'a> {
     before: Ratio,
 }
 
-impl Step<'_> {
+impl Verifier<'_> {
     /// The evidence that the users of a target are worse off than before the repair.
     pub(super) fn harm_in(
         &self,
         verification: &mut Verification,
-        plan: &Plan,
         status: &TargetStatus,
     ) -> Option<String> {
         let cluster = &status.key.cluster;
         if let Some(finding) = status
             .findings
             .iter()
-            .find(|finding| self.took_down(plan, status, finding))
+            .find(|finding| self.took_down(status, finding))
         {
             let (workload, class) = (finding.failing(), finding.symptom.class);
             return Some(format!(
@@ -61,8 +61,8 @@ impl Step<'_> {
             .or_else(|| self.new_errors(status))
     }
 
-    fn took_down(&self, plan: &Plan, status: &TargetStatus, finding: &Finding) -> bool {
-        let is_repaired = is_repaired(plan, finding);
+    fn took_down(&self, status: &TargetStatus, finding: &Finding) -> bool {
+        let is_repaired = is_repaired(self.plan, finding);
         let replaced_at = finding.availability.replaced_at;
         let served_until_repair = replaced_at
             .is_some_and(|at| at.plus(RECORD_LAG) >= self.incident.phase_since)
@@ -102,7 +102,7 @@ impl Step<'_> {
         let errors = ErrorsAfterRepair {
             service: &blame.origin,
             impact: origin.traffic.service(&blame.origin)?.impact.as_ref()?,
-            since: serves_since.plus(super::outage::time_to_take_effect(blame, serves_since)),
+            since: serves_since.plus(time_to_take_effect(blame, serves_since)),
             before: blamed.max(verification.errors_before).unwrap_or_default(),
         };
         self.have_grown(verification, status, &errors)
@@ -189,8 +189,9 @@ impl Step<'_> {
                 .max();
         }
         let statuses = self
+            .step
             .clusters_in_sight()
-            .filter_map(|cluster| self.status_in(cluster));
+            .filter_map(|cluster| self.step.status_in(cluster));
         let services = statuses.flat_map(|status| &status.traffic.services);
         let mut errors = services
             .filter_map(|service| service.impact.as_ref())
@@ -205,7 +206,7 @@ impl Step<'_> {
         let applied = status
             .applied
             .as_ref()
-            .filter(|applied| Some(&applied.revision) == self.incident.committed.as_ref())?;
+            .filter(|applied| applied.revision == *self.committed)?;
         let mut outages = self.state.outages.iter();
         let found = outages.find(|outage| {
             let (origin, impact) = (&outage.origin, &outage.origin.impact);
@@ -231,25 +232,27 @@ impl Step<'_> {
     }
 
     /// Pages for the harm, and then goes on to the take-back.
-    pub(super) fn answer_harm(&self, plan: &Plan, harm: &str) -> Option<Transition> {
+    pub(super) fn answer_harm(&self, harm: &str) -> Transition {
         let incident = self.incident;
         if incident.was_made_worse() {
-            return Some(climb(self, harm));
+            return climb(self.step, harm);
         }
-        let commit = incident.committed.as_ref()?.short();
-        let reason = format!("{commit} ({}) made it worse: {harm}", plan.action);
-        if plan
+        let commit = self.committed.short();
+        let reason = format!("{commit} ({}) made it worse: {harm}", self.plan.action);
+        if self
+            .plan
             .action
             .remedy()
             .is_none_or(|remedy| spec(remedy).take_back.is_none())
         {
             let message = format!("{reason}; regraft cannot undo it, so commit a fix");
-            return Some(end(OutcomeKind::Escalated, message, incident.blamed()));
+            return end(OutcomeKind::Escalated, message, incident.blamed());
         }
         let wait = self
+            .step
             .wait_for("the commit that undoes it", reason)
             .until(self.now.plus(PUSH_DEADLINE))
             .way_out(format!("run `git revert {commit}`"));
-        Some(waiting_step(StepReason::MadeWorse, wait, vec![]))
+        waiting_step(StepReason::MadeWorse, wait, vec![])
     }
 }

@@ -1,0 +1,85 @@
+//! Judges the repair of an outage by its impact.
+//!
+//! Guarantees: a revert is verified, or taken back, only on fresh evidence of the impact (I7).
+
+use super::Verifier;
+use super::result::{Lasting, RepairResult};
+use regraft_model::impact::{Blame, ImpactKind, MOUNT_DELAY};
+use regraft_model::{ObjectKey, Seconds, Timestamp};
+use regraft_remedy::Recovery;
+use std::collections::BTreeSet;
+
+impl Verifier<'_> {
+    /// The result of a repair that has been `applied` and healthy since a time, while the impact is not over.
+    pub(super) fn result_of_impact(&self, healthy_since: Timestamp, applied: &str) -> RepairResult {
+        let is_due = self.incident.outages().all(|(_, blame)| {
+            let in_effect_at = healthy_since.plus(time_to_take_effect(blame, healthy_since));
+            self.now >= in_effect_at.plus(blame.impact.lag)
+        });
+        let all: Vec<Recovery> = self.step.recoveries().collect();
+        let evidence = all.iter().find_map(|recovery| match recovery {
+            Recovery::Partial(evidence) | Recovery::None(evidence) => Some(evidence),
+            Recovery::Over | Recovery::Unknown => None,
+        });
+        let has_helped = all
+            .iter()
+            .any(|recovery| !matches!(recovery, Recovery::None(_)));
+        match evidence {
+            Some(evidence) if is_due && !all.contains(&Recovery::Unknown) => {
+                if has_helped {
+                    let message = format!("{applied}, and has helped in part; {evidence}");
+                    RepairResult::PartlyBetter(message)
+                } else {
+                    RepairResult::Same(Lasting::Impact(evidence.clone()))
+                }
+            }
+            _ => RepairResult::TooEarly(None),
+        }
+    }
+
+    /// A clause for each impact that is over; empty for an incident without an outage.
+    pub(super) fn describe_recovery(&self) -> String {
+        let clauses = self.incident.outages().map(|(_, blame)| {
+            let origin = blame.origin.qualified_name();
+            match blame.impact.kind {
+                ImpactKind::Errors => format!("; the requests to {origin} succeed again"),
+                ImpactKind::Alert => format!("; the alert for {origin} has ended"),
+                ImpactKind::Latency => format!("; {origin} responds in time again"),
+                ImpactKind::ErrorLines => format!("; {origin} no longer logs the errors"),
+                ImpactKind::LostTraffic => format!("; {origin} gets its requests again"),
+                ImpactKind::StalledWork => format!("; {origin} is making progress again"),
+                ImpactKind::FailedChecks => format!("; the checks of {origin} pass again"),
+                ImpactKind::Pods => format!("; the pods of {origin} are ready again"),
+            }
+        });
+        String::from_iter(BTreeSet::from_iter(clauses))
+    }
+}
+
+/// How long Kubernetes may take to bring all restored objects to the pods.
+pub(super) fn time_to_take_effect(blame: &Blame, applied_at: Timestamp) -> Seconds {
+    let failed_s = applied_at
+        .millis_since(blame.impact.since)
+        .max(0)
+        .unsigned_abs()
+        / 1000;
+    let failed_for = Seconds(failed_s + blame.impact.lag.0);
+    let delays = blame
+        .objects
+        .iter()
+        .map(|object| time_to_reach_pods(object, failed_for));
+    delays.max().unwrap_or_default()
+}
+
+fn time_to_reach_pods(object: &ObjectKey, failed_for: Seconds) -> Seconds {
+    /// The longest pause of a controller whose pods are refused.
+    const MAX_BACKOFF: Seconds = Seconds(1000);
+    match object.kind.as_str() {
+        _ if object.holds_settings() => MOUNT_DELAY,
+        // No controller watches these. Its pauses double, so the next one is as long as all before it.
+        "ResourceQuota" | "LimitRange" | "ServiceAccount" | "PriorityClass" | "Namespace" => {
+            failed_for.min(MAX_BACKOFF)
+        }
+        _ => Seconds(0),
+    }
+}
