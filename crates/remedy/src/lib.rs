@@ -67,9 +67,9 @@ pub use disposition::{Assessment, Culprit, Disposition, Owner, Suspect, disposit
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use explain::bottleneck::bottleneck;
 pub use explain::{
-    Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, diagnose, is_covered,
-    is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in, recovery,
-    suspects,
+    Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, Told, diagnose,
+    is_covered, is_repaired_by, last_working, may_start_outage, next_action, outages, outages_in,
+    people_know, recovery, suspects,
 };
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{

@@ -6,8 +6,8 @@ use super::{Healer, open_timeout};
 use crate::deployed::Deployed;
 use crate::{Facts, Feature, Intent, MemberState, Outbox};
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::incident::OutcomeKind;
-use regraft_model::{Finding, Incident, Phase, Timestamp, TreeId};
+use regraft_model::{Finding, Incident, Phase, TreeId};
+use regraft_remedy::{Told, people_know};
 use regraft_state::command::{Command, Fault};
 
 impl Healer {
@@ -80,23 +80,15 @@ fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> 
     if closed.is_some_and(|closed| !closed.is_over(&status.findings, verified)) {
         return true;
     }
-    let is_over = |finding: &Finding, at: Timestamp| {
-        let trouble = finding.trouble.as_ref();
-        trouble.is_some_and(|trouble| trouble.since > at)
-    };
-    let ended = state.incidents.values().filter(|incident| {
-        let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
-        let is_escalated = matches!(
-            outcome,
-            Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
-        );
-        incident.application == *name && is_escalated
-    });
-    let ended: Vec<&Incident> = ended.collect();
+    let all = state.incidents.values();
+    let own: Vec<&Incident> = all
+        .filter(|incident| incident.application == *name)
+        .collect();
     status.findings.iter().all(|finding| {
-        ended.iter().any(|incident| {
-            let at = incident.ended_at.unwrap_or_default();
-            !is_over(finding, at) && was_about(incident, finding)
+        let since = finding.trouble.as_ref().map(|trouble| trouble.since);
+        own.iter().any(|incident| {
+            people_know(incident, since.unwrap_or_default()) == Some(Told::HandedOver)
+                && was_about(incident, finding)
         })
     })
 }

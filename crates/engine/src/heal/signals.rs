@@ -10,7 +10,7 @@ use regraft_model::{
     Class, ClusterName, Incident, Plan, Revision, Seconds, Signal, SignalClass, TargetKey,
     Timestamp,
 };
-use regraft_remedy::{before_leak, bottleneck, is_due};
+use regraft_remedy::{Told, before_leak, bottleneck, is_due, people_know};
 use regraft_state::command::{Command, Fault, Transition};
 
 /// How long a schedule or a forecast waits for the files of an application that regraft has just found.
@@ -297,17 +297,6 @@ pub(super) fn is_still_firing(
 
 /// Whether an ended incident escalated a signal. An incident with a plan covers only the workload of that plan.
 fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
-    let outcome = ended.outcome.as_ref().map(|outcome| outcome.kind);
-    // Superseded counts, because a person's fix takes a moment to show.
-    let is_escalated = matches!(
-        outcome,
-        Some(
-            OutcomeKind::Escalated
-                | OutcomeKind::Vetoed
-                | OutcomeKind::Expired
-                | OutcomeKind::Superseded
-        )
-    );
     let plan = ended.plan.as_ref();
     let planned = plan.filter(|plan| plan.action.subject().is_some());
     // Missing resources are a permanent condition, and each member gives it a new start time.
@@ -317,8 +306,18 @@ fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
             .values()
             .flatten()
             .any(|known| known.workload == signal.workload);
-    is_escalated
-        && (is_permanent || signal.since <= ended.ended_at.unwrap_or_default())
+    let since = if is_permanent {
+        Timestamp::default()
+    } else {
+        signal.since
+    };
+    // A person's fix takes a moment to show.
+    let is_being_fixed = ended.ended_at >= Some(since)
+        && ended
+            .outcome
+            .as_ref()
+            .is_some_and(|outcome| outcome.kind == OutcomeKind::Superseded);
+    (is_being_fixed || people_know(ended, since) == Some(Told::HandedOver))
         && planned.is_none_or(|plan| plan.action.answers(signal))
 }
 

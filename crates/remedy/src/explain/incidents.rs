@@ -5,6 +5,7 @@
 
 use super::Outage;
 use super::graph::failing_pods;
+use super::ownership::{Told, people_know};
 use crate::ladder::owed;
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
@@ -146,7 +147,7 @@ impl Outage {
     /// Whether an incident has paged for it.
     #[must_use]
     pub fn was_paged_by(&self, incident: &Incident) -> bool {
-        incident.has_paged_since(self.origin.impact.since) && self.concerns(incident)
+        people_know(incident, self.origin.impact.since).is_some() && self.concerns(incident)
     }
 
     /// Whether an incident has only paged, and for another impact, while this one has a suspect. A slow service can still break,
@@ -186,11 +187,7 @@ impl Outage {
 
     /// Whether an incident works on this outage, or has paged for it.
     pub(super) fn is_handled_by(&self, incident: &Incident) -> bool {
-        let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
-        let has_paged = matches!(
-            outcome,
-            Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
-        ) && incident.ended_at >= Some(self.origin.impact.since);
+        let has_paged = people_know(incident, self.origin.impact.since) == Some(Told::HandedOver);
         if !incident.is_open() && !has_paged {
             return false;
         }

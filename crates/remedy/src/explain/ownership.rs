@@ -14,11 +14,35 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{can_page, is_silenced};
 use regraft_model::{
     ApplicationName, Cause, ClusterName, Incident, Mode, ObjectKey, Phase, Seconds, SignalClass,
-    TargetKey,
+    TargetKey, Timestamp,
 };
 
 /// Longest chain of incidents that is followed.
 const MAX_HOPS: usize = 8;
+
+/// How people have heard of a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Told {
+    /// An incident has paged, and regraft may still repair the fault.
+    Paged,
+    /// An incident has ended, and left the fault to them.
+    HandedOver,
+}
+
+/// Whether an incident has told people of a fault that has lasted since a time. The caller knows that it is about this fault.
+#[must_use]
+pub fn people_know(incident: &Incident, since: Timestamp) -> Option<Told> {
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    let is_handed_over = matches!(
+        outcome,
+        Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
+    );
+    if is_handed_over && incident.ended_at >= Some(since) {
+        Some(Told::HandedOver)
+    } else {
+        incident.has_paged_since(since).then_some(Told::Paged)
+    }
+}
 
 /// The incident that deals with a confirmed outage of this one.
 pub(super) fn owner_of_outage(case: &Case<'_>, outage: &Outage) -> Owner {
@@ -201,7 +225,7 @@ pub(super) fn covering_incident<'a>(
         .copied()
         .filter(|other| other.id != own.id && !other.is_retried() && can_cover(case, other));
     let others: Vec<&Incident> = others
-        .filter(|other| other.is_open() || has_paged(case, other))
+        .filter(|other| other.is_open() || is_with_people(case, other))
         .collect();
     // The page for a caller in the same application has named this workload already.
     let caller = others.iter().copied().find(|other| {
@@ -278,30 +302,19 @@ fn can_cover(case: &Case<'_>, other: &Incident) -> bool {
             .all(|cluster| other.targets.contains_key(cluster))
 }
 
-/// Whether an incident has escalated, and its trouble has lasted since.
-fn has_paged(case: &Case<'_>, other: &Incident) -> bool {
-    let is_escalated = other
-        .outcome
-        .as_ref()
-        .is_some_and(|outcome| outcome.kind == OutcomeKind::Escalated);
-    let at = other.ended_at.unwrap_or_default();
-    is_escalated
-        && subjects(other).any(|(target, key)| {
-            case.statuses.get(&target).is_some_and(|status| {
-                let trouble = status
-                    .troubles
-                    .get(&key.to_string())
-                    .map(|trouble| trouble.since);
-                let notices = status
-                    .notices
-                    .iter()
-                    .filter(|notice| notice.workload == *key);
-                notices
-                    .map(|notice| notice.since)
-                    .chain(trouble)
-                    .any(|since| since <= at)
-            })
+/// Whether an incident has left its trouble to people, and that trouble has lasted since.
+fn is_with_people(case: &Case<'_>, other: &Incident) -> bool {
+    subjects(other).any(|(target, key)| {
+        case.statuses.get(&target).is_some_and(|status| {
+            let trouble = status.troubles.get(&key.to_string());
+            let notices = status.notices.iter();
+            notices
+                .filter(|notice| notice.workload == *key)
+                .map(|notice| notice.since)
+                .chain(trouble.map(|trouble| trouble.since))
+                .any(|since| people_know(other, since) == Some(Told::HandedOver))
         })
+    })
 }
 
 /// A callee's failure may be confirmed a little later than its callers'. Then its incident should be the one that pages.

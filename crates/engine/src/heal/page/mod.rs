@@ -18,7 +18,7 @@ use regraft_model::{
     Finding, Incident, Mode, Phase, Plan, Seconds, SignalClass, StepReason, Timestamp, Trouble,
 };
 use regraft_remedy::account::{self, Tense};
-use regraft_remedy::{Outage, is_covered, suspect_url};
+use regraft_remedy::{Outage, is_covered, people_know, suspect_url};
 use regraft_state::command::Transition;
 
 /// How long a confirmed failure may go without a repair or a page. The rest of a minute is for the page's way.
@@ -181,7 +181,7 @@ impl Pager<'_> {
                     .sources
                     .application(&other.application)
                     .is_some_and(|found| found.mode != Mode::Observe);
-                (is_alike && began.is_some_and(|since| other.has_paged_since(since)))
+                (is_alike && began.is_some_and(|since| people_know(other, since).is_some()))
                     || (is_heard && self.outages().any(|outage| outage.was_paged_by(other)))
             })
     }
