@@ -114,6 +114,8 @@ pub struct CommitRequest {
     pub branch: BranchName,
     /// Branch to push to: the tracked one, or that of a proposal.
     pub push_to: BranchName,
+    /// The branch of an unanswered proposal of this repair. The push is refused if a person has committed to that branch.
+    pub replaces: Option<BranchName>,
     /// The parent; the tracked branch's tip must be exactly this.
     pub parent: Revision,
     /// Changes.

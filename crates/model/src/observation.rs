@@ -60,6 +60,7 @@ observations! {
         ProxyRefuses:              Odds(3.0),   "the proxy itself rejects the requests";
         DropsHost:                 Odds(2.0),   "it removed the host {it}, which no other route serves, and all requests stopped";
         CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
+        CalleeFailsLater:          Odds(0.3),   "it worked until the calls to {it} began to fail";
     }
     "Failing requests: time" {
         Coincides:                 Odds(4.0),   "the failures began as it took effect";

@@ -3,14 +3,16 @@
 use crate::actions::rollback;
 use crate::case::{Case, Decision};
 use crate::pipeline::held_back;
-use crate::{guards, ladder, message, requested};
+use crate::{explain, guards, ladder, message, requested};
 use regraft_model::Commit;
 
 /// Decides what to do about an incident now. The same case gives the same decision.
 pub fn decide(case: &Case<'_>) -> Decision {
     let history = case.decision_history();
+    let incident = explain::with_current_clues(case);
     let case = &Case {
         history: &history,
+        incident: &incident,
         ..case.clone()
     };
     if let Some(commit) = already_committed(case) {

@@ -59,7 +59,9 @@ impl Repository {
         committed_at: Timestamp,
     ) -> Result<Prepared, Error> {
         self.check_request(request)?;
-        let heads = self.sync(&[request.push_to.as_str()])?;
+        let branches = std::iter::once(&request.push_to).chain(&request.replaces);
+        let branches: Vec<&str> = branches.map(|branch| branch.as_str()).collect();
+        let heads = self.sync(&branches)?;
         let tip = self.tip(&heads)?;
         self.verify(&revision(&tip))?;
         self.with_view(|view| {
@@ -70,6 +72,17 @@ impl Repository {
                 return Ok(settled(CommitOutcome::Lost {
                     tip: revision(&tip),
                 }));
+            }
+            if let Some(branch) = &request.replaces
+                && let Some(proposal) = heads.get(branch.as_str()).copied()
+                && let Some(edit) = view.foreign_commit(
+                    proposal,
+                    (&request.key, &request.installation),
+                    &self.config().author,
+                )?
+            {
+                let reason = format!("a person is editing the proposal {branch}: {edit}");
+                return Ok(settled(CommitOutcome::Refused { reason }));
             }
             let commit = view.write_commit(&self.connection, request, committed_at)?;
             let commit = match view.seal(self.config(), request, commit)? {

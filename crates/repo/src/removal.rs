@@ -48,7 +48,8 @@ impl Repository {
             return Ok(RemovalOutcome::Failed { reason });
         }
         let author = self.config().author.clone();
-        if let Some(reason) = self.with_view(|view| view.keeps(tip, removal, &author))? {
+        let ours = (removal.key.as_str(), removal.installation.as_str());
+        if let Some(reason) = self.with_view(|view| view.foreign_commit(tip, ours, &author))? {
             return Ok(RemovalOutcome::Kept { reason });
         }
         let order = Order {
@@ -103,10 +104,10 @@ impl Repository {
 
 impl View<'_> {
     /// Why a branch has to stay; none when its tip is our commit as we wrote it.
-    fn keeps(
+    pub(crate) fn foreign_commit(
         &self,
         tip: Oid,
-        removal: &Removal,
+        (key, installation): (&str, &str),
         author: &Identity,
     ) -> Result<Option<String>, Error> {
         let commit = self
@@ -115,8 +116,8 @@ impl View<'_> {
             .map_err(|error| self.damaged(&error))?;
         let message = String::from_utf8_lossy(commit.message_bytes());
         let put = commit.committer();
-        let is_ours = message::carries_key(&message, &removal.key, &removal.installation)
-            && is_as_written_by(&commit, author);
+        let is_ours =
+            message::carries_key(&message, key, installation) && is_as_written_by(&commit, author);
         Ok((!is_ours).then(|| {
             let name = String::from_utf8_lossy(put.name_bytes()).into_owned();
             format!("{name} committed {} to it", revision(&tip).short())

@@ -175,6 +175,7 @@ impl Remediation {
             request: Box::new(CommitRequest {
                 repository: plan.repository.clone(),
                 branch: plan.branch.clone(),
+                replaces: lock.and_then(|_| super::reconsider::unanswered_branch(incident, plan)),
                 push_to,
                 parent: plan.parent.clone(),
                 edits: plan.commit_edits(),

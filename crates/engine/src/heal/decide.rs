@@ -32,6 +32,8 @@ pub(super) struct Decisions {
     pub(super) last_seen: Option<(Revision, u64)>,
     /// The reason of the escalation that this step decided on.
     pub(super) escalated_for: Option<String>,
+    /// Since when the evidence has spoken against the incident's proposal.
+    pub(super) cleared_since: Option<Timestamp>,
     /// The last step recorded a diagnosis, so the next one decides.
     diagnosis_recorded: bool,
 }

@@ -27,6 +27,7 @@ mod page;
 mod propose;
 mod protected;
 mod queued;
+mod reconsider;
 mod request;
 mod review;
 mod score;

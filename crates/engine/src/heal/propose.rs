@@ -11,13 +11,11 @@ use super::commit::{refusal_of, replan};
 use super::merge::{ProposalState, has_edits, last_change, proposal_state};
 use super::operation::operation_of;
 use super::review::FORGE_WAIT;
-use super::{DECIDE_AGAIN_MS, Remediation, Step, end};
+use super::{Remediation, Step, end};
 use crate::{Bug, DRILL_TRAILER, Feature, Sources};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery, Rejected};
-use regraft_model::{
-    BranchName, FailureClass, Guard, Incident, Plan, Remedy, Revision, StepReason, Timestamp,
-};
+use regraft_model::{BranchName, Incident, Plan, Revision, StepReason, Timestamp};
 use regraft_remedy::Decision;
 use regraft_remedy::account::utc;
 use regraft_state::command::Transition;
@@ -130,50 +128,6 @@ impl Remediation {
         }
     }
 
-    /// Decides again about a proposal that nobody has answered.
-    fn reconsider(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
-        let is_queued = step.incident.is_queued();
-        let is_proven = is_harm_confirmed(step);
-        let may_change = is_queued || is_proven || plan.action.subject().is_some();
-        if step.now < self.decisions.next_at || !may_change {
-            return None;
-        }
-        self.decisions.next_at = Timestamp(step.now.0 + DECIDE_AGAIN_MS);
-        let history = self.history(step)?;
-        match self.decide_admitted(step, &history)? {
-            Decision::Try(edits) => self.request_trial(step, edits),
-            Decision::Act(newer) if step.alert_hold(Some(&newer)).is_some() => None,
-            decision if is_queued => self.step_queued(step, plan, decision),
-            Decision::Act(newer) if is_proven && newer.delivery == Delivery::Push => {
-                self.push_proposal(step, plan, newer)
-            }
-            Decision::Act(newer) if moves_other_weights(plan, &newer) => {
-                Some(replan("other backends of the route fail now"))
-            }
-            Decision::Act(newer) => yield_to(step.incident, plan, newer),
-            _ => None,
-        }
-    }
-
-    /// Pushes a proposal that needs no approval any more.
-    pub(super) fn push_proposal(
-        &mut self,
-        step: &mut Step<'_>,
-        proposal: &Plan,
-        newer: Box<Plan>,
-    ) -> Option<Transition> {
-        // A closing becomes a veto only after some seconds.
-        let pull = step.state.pull_requests.of(&proposal.id);
-        if let Some(pull) = pull.filter(|pull| pull.is_closed && !pull.is_closed_by_bot) {
-            let wait = step.wait_for("a person", format!("somebody has closed {}", pull.url));
-            return step.report(
-                wait.way_out("reopen the pull request, or approve the repair"),
-                vec![],
-            );
-        }
-        self.follow(step, Decision::Act(newer))
-    }
-
     /// The state of the proposal at the head; none while that is being read.
     fn proposal_state(
         &mut self,
@@ -225,40 +179,6 @@ impl Remediation {
         commits
             .any(|commit| commit.revision == *revision && commit.trailer(DRILL_TRAILER).is_some())
     }
-}
-
-/// Whether a Service without pods has made its callers fail by now, and its revert lacked only that evidence.
-fn is_harm_confirmed(step: &Step<'_>) -> bool {
-    let (incident, mut outages) = (step.incident, step.state.outages.iter());
-    let mut objections = incident
-        .guards
-        .iter()
-        .filter(|result| result.answer != Answer::Passed);
-    incident.class == FailureClass::NoEndpoints.into()
-        && objections
-            .next()
-            .is_some_and(|result| result.guard == Guard::Evidence)
-        && objections.next().is_none()
-        && outages.any(|outage| outage.is_confirmed() && outage.accuses(&incident.application))
-}
-
-/// Whether a merge of the proposal could send requests to a backend that fails by now.
-fn moves_other_weights(proposal: &Plan, newer: &Plan) -> bool {
-    proposal.action.remedy() == Some(Remedy::ShiftTraffic)
-        && newer.action.subject() == proposal.action.subject()
-        && newer.diff_hash != proposal.diff_hash
-}
-
-/// Keeps a proposal for one workload from blocking the repair of another. The incident ends with its id and branch, so that an
-/// approval or veto cannot reach the wrong repair.
-fn yield_to(incident: &Incident, proposal: &Plan, other: Box<Plan>) -> Option<Transition> {
-    let (proposed, workload) = (proposal.action.subject()?, other.action.subject()?);
-    let goes_first =
-        workload != proposed && propose_if_push_refused(incident, other).delivery == Delivery::Push;
-    let message = format!(
-        "regraft repairs {workload} first, which needs no approval; then it proposes the repair of {proposed} again"
-    );
-    goes_first.then(|| end(OutcomeKind::Recovered, message, vec![]))
 }
 
 /// Turns a push into a proposal if the server has refused pushes to the tracked branch.

@@ -42,6 +42,7 @@ mod parked;
 mod probes;
 mod proposals;
 mod reads;
+mod reconsidering;
 mod redaction;
 mod released_again;
 mod releases;

@@ -157,7 +157,7 @@ impl Outage {
 }
 
 /// The first clue has the whole confidence, which the playbook's rule reads. Those against it only tell people why.
-fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
+pub(super) fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
     let text = format!("{}: {}", accusation.suspect.named(), accusation.reasons);
     let clue = Clue {
         weight: accusation.confidence(),

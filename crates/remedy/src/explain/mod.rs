@@ -27,6 +27,7 @@ mod own_change;
 mod ownership;
 mod page;
 mod place;
+mod reconsider;
 mod shared;
 mod siblings;
 mod suspects;
@@ -48,6 +49,8 @@ pub(crate) use own_change::{current, external_cause, external_cause_in, only_rel
 pub use ownership::{Told, is_covered, is_repaired_by, people_know};
 pub use page::next_action;
 pub(crate) use page::{Explained, page, page_once};
+pub use reconsider::evidence_against_proposal;
+pub(crate) use reconsider::with_current_clues;
 pub use unexplained::MANY_IN_CLUSTER;
 pub(crate) use victims::outside;
 

@@ -81,6 +81,12 @@ pub(super) fn rank<'a>(
                 continue;
             };
             weigh_time(&mut odds, change, outage, restarted_at);
+            if odds.has(ServedWell)
+                && odds.has(CalleeFails)
+                && let Some(callee) = outage.broken_callees.first()
+            {
+                odds.add_about(CalleeFailsLater, callee);
+            }
             experiment.weigh(&mut odds, (status, change), outage);
             weigh_outcomes(&mut odds, change, outage, &incidents);
             if change.object.reaches_pods() && status.has_bad_version_from(change) {

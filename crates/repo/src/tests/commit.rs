@@ -444,6 +444,31 @@ fn a_persons_commits_on_a_proposal_are_left_alone() {
 }
 
 #[test]
+fn a_push_replaces_a_proposal_only_while_no_person_has_committed_to_it() {
+    for is_edited in [false, true] {
+        let world = World::new();
+        let (good, bad) = broken(&world);
+        let mut repository = world.repository();
+        let branch = proposal(&world, &bad, &good).push_to;
+        committed(repository.commit(&proposal(&world, &bad, &good), AT, &always()));
+        if is_edited {
+            world.git(&["fetch", "-q", "origin", branch.as_str()]);
+            world.git(&["checkout", "-q", "FETCH_HEAD"]);
+            world.git(&["commit", "-q", "--amend", "--no-edit", "--reset-author"]);
+            world.git(&["push", "-qf", "origin", &format!("HEAD:{branch}")]);
+        }
+        let request = CommitRequest {
+            replaces: Some(branch),
+            ..world.request(&bad, &good)
+        };
+        let outcome = repository.commit(&request, AT, &always());
+        let is_refused = matches!(outcome, CommitOutcome::Refused { .. });
+        let is_unmoved = world.tip("main") == bad;
+        assert_eq!([is_refused, is_unmoved], [is_edited; 2], "{outcome:?}");
+    }
+}
+
+#[test]
 fn a_proposals_branch_that_is_somebody_elses_is_not_touched() {
     let world = World::new();
     let (good, bad) = broken(&world);

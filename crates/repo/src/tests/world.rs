@@ -187,6 +187,7 @@ impl World {
             repository: "fleet".into(),
             branch: "main".into(),
             push_to: "main".into(),
+            replaces: None,
             parent: parent.clone(),
             edits: self.restore(parent, good, "apps/web"),
             message: format!(

@@ -90,7 +90,7 @@ impl Remote {
         }
         if *tip == request.parent {
             return match request.push_to == request.branch {
-                true => None,
+                true => self.edited_proposal(request),
                 false => self.before_proposal(request),
             };
         }
@@ -100,6 +100,15 @@ impl Remote {
             return None;
         }
         Some(CommitOutcome::Lost { tip: tip.clone() })
+    }
+
+    /// Refuses the push of a proposal that a person has committed to.
+    fn edited_proposal(&self, request: &CommitRequest) -> Option<CommitOutcome> {
+        let tip = self
+            .store
+            .get(self.branches.get(request.replaces.as_ref()?)?)?;
+        let reason = "a person is editing the proposal".to_owned();
+        (tip.author != Author::Regraft).then_some(CommitOutcome::Refused { reason })
     }
 
     /// What stands on a proposal's branch: the same is there already, or what a person made of it; an older version of ours

@@ -244,11 +244,11 @@ pub(super) fn announce(
                 if is_quiet || (incident.is_approved() && refusal_of(incident).is_some()) {
                     Level::Info
                 } else {
-                    // A queued repair that has lost its turn is proposed again.
+                    // A repair that has lost its turn, or whose push was refused, is proposed again.
+                    let is_repeated = incident.is_queued() || refusal_of(incident).is_some();
                     page(
                         is_first
-                            && !(incident.is_queued()
-                                && incident.has_paged_since(Timestamp::default())),
+                            && !(is_repeated && incident.has_paged_since(Timestamp::default())),
                     )
                 },
                 text,

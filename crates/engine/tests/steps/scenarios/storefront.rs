@@ -7,9 +7,10 @@ use super::services::{Services, deployment};
 use crate::world::git::FLEET;
 use crate::world::metrics;
 use crate::world::objects::deployment_status;
-use regraft_engine::Moment;
-use regraft_model::measure::{Metric, Series};
-use regraft_model::{Incident, Timestamp};
+use regraft_engine::{Event, Moment};
+use regraft_model::config::MetricsSpec;
+use regraft_model::measure::{Call, CallCount, Count, Counted, Counts, Metric, Requester, Series};
+use regraft_model::{Incident, Seconds, Timestamp};
 use serde_json::Value;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -49,6 +50,10 @@ pub(crate) struct Storefront {
     /// The images whose pods answer 500, and those whose pods crash after the old ones have gone.
     pub(crate) failing_images: Vec<&'static str>,
     pub(crate) crashing_images: Vec<&'static str>,
+    /// The callers whose client metrics show that their calls to a service fail.
+    pub(crate) failing_calls: Vec<(&'static str, &'static str)>,
+    /// Whether the source also has raw counters, which it scrapes every five seconds.
+    pub(crate) has_counters: bool,
     pub(crate) metrics_fault: Option<MetricsFault>,
     /// The services whose series the source lacks.
     pub(crate) unscraped: Vec<&'static str>,
@@ -92,6 +97,14 @@ impl Storefront {
         Self::running("auto", "1")
     }
 
+    /// The same with a source that has raw counters, as Prometheus does.
+    pub(crate) fn with_counters() -> Self {
+        let mut shop = Self::open();
+        shop.has_counters = true;
+        shop.pass(600);
+        shop
+    }
+
     /// The same in any mode, and with any tag for its images.
     pub(crate) fn running(mode: &str, tag: &str) -> Self {
         let applications = CALLS.map(|(name, _)| (name, manifest(name, tag)));
@@ -118,6 +131,8 @@ impl Storefront {
             keeps_connections: false,
             failing_images: Vec::new(),
             crashing_images: Vec::new(),
+            failing_calls: Vec::new(),
+            has_counters: false,
             metrics_fault: None,
             unscraped: Vec::new(),
             missed: Vec::new(),
@@ -162,10 +177,82 @@ impl Storefront {
             self.window.pop_front();
             self.window.push_back(rates);
             self.steps += 1;
+            if self.has_counters && self.steps.is_multiple_of(3) {
+                self.read_counters();
+            }
             if self.steps.is_multiple_of(12) {
                 self.read_metrics();
+                self.read_calls();
             }
         }
+    }
+
+    fn read_calls(&mut self) {
+        let mut series = Vec::new();
+        for (caller, callee) in &self.failing_calls {
+            for count in [CallCount::All, CallCount::Rejected] {
+                let callee = format!("{callee}.shop.svc.cluster.local");
+                let values = vec![(Timestamp(self.now), 10.0)];
+                let controller = self.controller(caller);
+                series.push(metrics::series(&controller, Call { callee, count }, values));
+            }
+        }
+        if !series.is_empty() {
+            self.send(Event::MeasuredCalls {
+                cluster: "eu".into(),
+                spec: MetricsSpec::default(),
+                series,
+            });
+        }
+    }
+
+    /// The name under which metrics know the newest pods of a service.
+    fn controller(&self, name: &str) -> String {
+        let version = self.cluster.replica_sets(name).len();
+        format!("{name}-bcdf{}", &"ghjklmnpq"[version..=version])
+    }
+
+    /// Sends the counts of the last three steps.
+    fn read_counters(&mut self) {
+        let mut counts: BTreeMap<(&String, bool), Vec<(Timestamp, f64)>> = BTreeMap::new();
+        for (ago, rates) in (0..3).rev().zip(self.window.iter().skip(WINDOW_STEPS - 3)) {
+            let at = Timestamp(self.now - ago * STEP_S * 1000);
+            for (controller, &(requests, errors)) in rates {
+                for (has_failed, rate) in [(false, requests - errors), (true, errors)] {
+                    let count = (rate * STEP_S as f64).round();
+                    let values = counts.entry((controller, has_failed)).or_default();
+                    values.push((at, count));
+                }
+            }
+        }
+        counts
+            .retain(|(controller, _), _| MEASURED.iter().any(|name| controller.starts_with(name)));
+        let series = counts
+            .into_iter()
+            .map(|((controller, has_failed), values)| {
+                let counted = Counted {
+                    count: if has_failed {
+                        Count::Failed
+                    } else {
+                        Count::Succeeded
+                    },
+                    proxy: String::new(),
+                    requester: Requester::default(),
+                };
+                metrics::series(controller, counted, values)
+            });
+        let counts = Counts {
+            namespaces: ["shop".to_owned()].into(),
+            after: Timestamp(self.now - 3 * STEP_S * 1000),
+            until: Timestamp(self.now),
+            step: Seconds(STEP_S.unsigned_abs()),
+            series: series.collect(),
+        };
+        self.send(Event::Counted {
+            cluster: "eu".into(),
+            spec: MetricsSpec::default(),
+            counts: vec![counts],
+        });
     }
 
     fn read_metrics(&mut self) {
@@ -292,8 +379,7 @@ impl Storefront {
         if self.running[name].is_empty() || self.crashing_images.contains(&image) {
             return requests;
         }
-        let version = self.cluster.replica_sets(name).len();
-        let controller = format!("{name}-bcdf{}", &"ghjklmnpq"[version..=version]);
+        let controller = self.controller(name);
         let service = self
             .live("Service", name)
             .filter(|service| service["spec"]["selector"]["app"] == name);

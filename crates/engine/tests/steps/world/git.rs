@@ -27,6 +27,8 @@ pub(crate) type Files = BTreeMap<String, String>;
 pub(crate) struct Git {
     pub(crate) answers: Answers,
     pub(crate) remote: Remote,
+    /// Whether a person has committed to the branches of the proposals.
+    pub(crate) has_edited_proposals: bool,
     /// Whether requests for a history get no answer.
     pub(crate) loses_histories: bool,
     /// Whether no revision descends from another any more.
@@ -310,6 +312,9 @@ impl Git {
             CommitOutcome::Lost { tip }
         } else if is_proposal {
             CommitOutcome::Committed(Revision("f".repeat(40)))
+        } else if self.has_edited_proposals && request.replaces.is_some() {
+            let reason = "a person is editing the proposal".to_owned();
+            CommitOutcome::Refused { reason }
         } else if self.remote == Remote::Protected {
             let reason = "protected branch".to_owned();
             CommitOutcome::Refused { reason }

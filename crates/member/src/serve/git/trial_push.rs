@@ -43,6 +43,7 @@ impl Git {
             repository: self.config.name.clone(),
             branch: self.config.branch.clone(),
             push_to: self.config.branch_template.name(&key),
+            replaces: None,
             search_from: head.clone(),
             parent: head,
             edits: vec![Edit {

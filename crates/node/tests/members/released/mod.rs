@@ -329,6 +329,7 @@ fn request(incident: &Incident, plan: &Plan) -> CommitRequest {
         },
         repository: plan.repository,
         push_to: plan.branch.clone(),
+        replaces: None,
         branch: plan.branch,
         parent: plan.parent,
         edits: plan.edits,
