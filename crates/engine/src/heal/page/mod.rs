@@ -1,14 +1,14 @@
 //! The gate for all pages of incidents: when an open one pages, and which steps wake a person.
 //!
 //! Guarantees: a confirmed failure pages once nothing has repaired it for [`MAX_IDLE`], or once users have felt it for
-//! [`MAX_SUFFERING`]. The second clock belongs to the fault: no wait, take-back or later incident resets it. A fault pages again
+//! [`MAX_SUFFERING`], or once a repair is in effect and brings no relief. The second clock belongs to the fault: no wait, take-back or later incident resets it. A fault pages again
 //! only if it asks something new of people. Silences and the mode `observe` keep these pages back.
 
 mod next_failure;
 
 use super::commit::refusal_of;
 use super::review::proceeds_on_timeout;
-use super::{Remediation, Step, ladder, propose, waiting_step};
+use super::{PhaseState, Remediation, Step, ladder, propose, waiting_step};
 use crate::alerts::HoldKind;
 use crate::assess::recovered_since;
 use crate::{Bug, Facts, Level, Outbox};
@@ -52,9 +52,12 @@ impl Remediation {
         // The end of a silence starts a new decision.
         let unsilenced = incident.newest_step(StepReason::Unsilenced);
         let start = unsilenced.map_or(incident.opened_at, |step| step.at);
+        let is_unrelieved = incident.phase == Phase::Committed
+            && matches!(&self.phase, PhaseState::Committed(verification) if verification.is_unrelieved);
         let is_due = self
             .idle_since
             .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
+            || is_unrelieved
             || (pager.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
         if !is_due || pager.has_paged() || step.state.is_planted(Bug::SilentWait) {
             return None;

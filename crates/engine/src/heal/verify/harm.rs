@@ -131,7 +131,7 @@ impl Verifier<'_> {
         })
     }
 
-    fn serves_since(&self, status: &TargetStatus) -> Option<Timestamp> {
+    pub(super) fn serves_since(&self, status: &TargetStatus) -> Option<Timestamp> {
         Some(
             status
                 .is_well_since()?

@@ -4,12 +4,44 @@
 
 use super::Verifier;
 use super::result::{Lasting, RepairResult};
+use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Blame, ImpactKind, MOUNT_DELAY};
+use regraft_model::measure::SCRAPES;
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_remedy::Recovery;
 use std::collections::BTreeSet;
 
+/// Raw counts show the end of errors within this time: a rollout's last errors, a few scrapes, and a read.
+const COUNTS_LAG: Seconds = Seconds(90);
+
 impl Verifier<'_> {
+    /// Whether the sources have had time to show relief since the repair took effect, and show none. That is worth a page long
+    /// before it proves the repair useless.
+    pub(super) fn users_fail_as_before(&self, statuses: &[&TargetStatus]) -> bool {
+        let serving = statuses.iter().map(|status| {
+            let applied_at = status.applied.as_ref()?.at;
+            Some(self.serves_since(status)?.max(applied_at))
+        });
+        let Some(Some(since)) = serving
+            .collect::<Option<Vec<_>>>()
+            .map(|all| all.into_iter().max())
+        else {
+            return false;
+        };
+        let is_due = self.incident.outages().all(|(cluster, blame)| {
+            let lag = if blame.impact.has_dated_errors() {
+                COUNTS_LAG
+            } else {
+                Seconds(SCRAPES * self.sources.metrics_of(cluster).interval.0)
+            };
+            self.now >= since.plus(time_to_take_effect(blame, since)).plus(lag)
+        });
+        let mut recoveries = self.step.recoveries().peekable();
+        is_due
+            && recoveries.peek().is_some()
+            && recoveries.all(|recovery| matches!(recovery, Recovery::None(_)))
+    }
+
     /// The result of a repair that has been `applied` and healthy since a time, while the impact is not over.
     pub(super) fn result_of_impact(&self, healthy_since: Timestamp, applied: &str) -> RepairResult {
         let is_due = self.incident.outages().all(|(_, blame)| {

@@ -66,6 +66,8 @@ pub(super) struct Verification {
     /// Since when the repair is not in effect, and since when that needs a person.
     held_since: Option<Timestamp>,
     blocked_since: Option<Timestamp>,
+    /// Whether the repair is in effect, and users fail as before.
+    pub(super) is_unrelieved: bool,
     /// When a repaired workload last failed while another one was held up.
     excused_at: Option<Timestamp>,
     /// The largest share of failing requests before the repair was in effect, if this member saw it.

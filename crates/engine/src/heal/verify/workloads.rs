@@ -26,6 +26,7 @@ impl Verifier<'_> {
         verification: &mut Verification,
         tree: TreeId,
     ) -> RepairResult {
+        verification.is_unrelieved = false;
         let (away, clusters): (Vec<_>, Vec<_>) = self
             .judged_clusters()
             .into_iter()
@@ -73,6 +74,7 @@ impl Verifier<'_> {
         } else if is_take_back {
             self.result_of_take_back(&applied)
         } else {
+            verification.is_unrelieved = self.users_fail_as_before(&applied);
             self.lasting_failure(verification, &applied, tree)
                 .unwrap_or_else(|| self.result_of_recovery(&applied, &away))
         }

@@ -59,6 +59,23 @@ fn an_outage_pages_within_ten_minutes_while_regraft_tries_a_wrong_suspect() {
 }
 
 #[test]
+fn a_revert_that_brings_no_relief_pages_within_two_minutes_and_one_that_does_pages_nobody() {
+    for is_cause in [false, true] {
+        let mut shop = Storefront::with_counters();
+        if !is_cause {
+            shop.locked.push("redis");
+        }
+        shop.commit("cart", manifest("cart", if is_cause { "bad" } else { "2" }));
+        shop.seconds_until(|shop| !shop.git.pushes().is_empty());
+        assert_eq!(shop.repairs(), ["revert(cart): roll"]);
+        shop.pass(120);
+        assert_eq!(shop.pages.is_empty(), is_cause, "{:?}", shop.pages);
+        shop.pass(1500);
+        assert_eq!(shop.pages.len(), usize::from(!is_cause), "{:?}", shop.pages);
+    }
+}
+
+#[test]
 fn a_suspension_holds_the_repair_and_not_the_page() {
     let mut shop = Services::of(&[("web", server("web", 1, ""))]);
     shop.push(&[("web", server("web", 2, ""))]);
