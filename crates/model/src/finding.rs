@@ -192,6 +192,15 @@ impl Finding {
 }
 
 impl Finding {
+    /// Whether it is about an outage in which a workload fails, as the origin or as one of the victims that it names.
+    #[must_use]
+    pub fn outage_has(&self, workload: &ObjectKey) -> bool {
+        let mut named = self.symptom.evidence.iter();
+        self.outage.as_ref().is_some_and(|blame| {
+            blame.origin == *workload || named.any(|evidence| evidence.object == *workload)
+        })
+    }
+
     /// The workload that fails. The symptom of an outage names the suspect object instead.
     #[must_use]
     pub fn failing(&self) -> &ObjectKey {

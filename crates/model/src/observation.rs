@@ -66,6 +66,7 @@ observations! {
         Coincides:                 Odds(4.0),   "the failures began as it took effect";
         Soon:                      Odds(1.0),   "the failures began {it} after it";
         InMetricsGap:              Odds(1.0),   "it was still unverified when the failures began, during a gap in the metrics";
+        DuringRepair:              Odds(1.0),   "it was deployed while regraft repaired {it}, and the failures have outlasted that repair";
         Late:                      Odds(0.42),  "the failures did not begin until {it} after it";
         ServedWell:                Doubt(0.12), "requests succeeded for {it} after it took effect";
         BeforeNewPods:             Doubt(0.03), "the failures began before its first pod was ready";

@@ -124,6 +124,23 @@ fn pods_for_slowness_need_a_day_of_metrics_and_a_page_needs_fresh_ones() {
 }
 
 #[test]
+fn slow_answers_during_an_outage_that_has_paged_page_nobody() {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.error_share = Some(0.0);
+    shop.remember(72, WELL).play(2, |_| WELL);
+    shop.error_share = Some(0.4);
+    shop.play(10, |_| WELL);
+    assert_eq!(shop.pages.len(), 1, "{:?}", shop.stories());
+    shop.play(60, spinning);
+    let stories = shop.stories();
+    assert!(
+        stories.iter().any(|story| story.starts_with("Slow")),
+        "{stories:?}"
+    );
+    assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);
+}
+
+#[test]
 fn a_monday_that_is_as_slow_as_other_weekdays_is_no_incident() {
     let weekday = |latency| Vitals {
         requests: 120.0,

@@ -11,7 +11,7 @@ use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
-    ApplicationName, ClusterName, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
+    ApplicationName, ClusterName, Finding, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
     TargetKey, Timestamp,
 };
 use std::collections::BTreeMap;
@@ -188,7 +188,7 @@ impl Outage {
     /// Whether an incident works on this outage, or has paged for it.
     pub(super) fn is_handled_by(&self, incident: &Incident) -> bool {
         let has_paged = people_know(incident, self.origin.impact.since) == Some(Told::HandedOver);
-        if !incident.is_open() && !has_paged {
+        if !has_paged && (!incident.is_open() || self.is_newer_than_repair_of(incident)) {
             return false;
         }
         // A rollback by hand has no findings. The page for its harm speaks for the whole application.
@@ -250,8 +250,17 @@ impl Outage {
             .as_ref()
             .is_some_and(|outcome| outcome.kind == OutcomeKind::Unverified);
         is_recent
+            && !self.is_newer_than_repair_of(incident)
             && !(helped_in_part && incident.is_outage())
             && subjects.any(|key| self.is_at_root(key) || self.is_below(key))
+    }
+
+    /// Whether it is a second fault: its prime suspect came after an incident had repaired a service below its origin.
+    fn is_newer_than_repair_of(&self, incident: &Incident) -> bool {
+        let mut repaired = incident.targets.values().flatten().map(Finding::failing);
+        let suspect = self.prime_suspect().zip(incident.committed_at);
+        suspect.is_some_and(|(suspect, committed_at)| suspect.change.at > committed_at)
+            && repaired.all(|workload| !self.is_at_root(workload))
     }
 
     fn origins_of<'a>(&'a self, incident: &'a Incident) -> impl Iterator<Item = &'a ObjectKey> {

@@ -46,6 +46,7 @@ pub use incidents::{Recovery, recovery};
 pub use last_working::last_working;
 pub use latency::Slow;
 pub(crate) use own_change::{current, external_cause, external_cause_in, only_release_fails};
+pub(crate) use ownership::page_for_same_outage;
 pub use ownership::{Told, is_covered, is_repaired_by, people_know};
 pub use page::next_action;
 pub(crate) use page::{Explained, page, page_once};

@@ -136,14 +136,29 @@ impl Outage {
     }
 }
 
-/// Whether the pods of an incident are the origin of an outage for which another one has committed a repair.
+/// Whether the pods of an incident failed in an outage for which another one has committed a repair. They may still be in their
+/// back-off when users are well again.
 #[must_use]
 pub fn is_repaired_by(incident: &Incident, other: &Incident) -> bool {
-    let mut outages = other.outages();
     !incident.is_outage()
         && other.committed.is_some()
-        && outages
-            .any(|(cluster, blame)| subjects_in(incident, cluster).any(|key| *key == blame.origin))
+        && other.targets.iter().any(|(cluster, findings)| {
+            subjects_in(incident, cluster)
+                .any(|key| findings.iter().any(|finding| finding.outage_has(key)))
+        })
+}
+
+/// An incident that has paged for an outage in which the workloads of this one are slow.
+pub(crate) fn page_for_same_outage<'a>(case: &Case<'a>) -> Option<&'a Incident> {
+    let own = case.incident;
+    let mut all = outages(case.statuses, case.incidents.iter().copied());
+    all.retain(|outage| subjects_in(own, &outage.cluster).any(|key| outage.has(key)));
+    case.incidents.iter().copied().find(|other| {
+        other.id != own.id
+            && other.class.signal().is_none()
+            && is_heard(case, &other.application)
+            && all.iter().any(|outage| outage.was_paged_by(other))
+    })
 }
 
 /// The workloads that an incident is about in one cluster.

@@ -15,7 +15,7 @@ use crate::bots::is_pushed_again;
 use regraft_model::Observation::*;
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::impact::{Contrast, Impact, ImpactKind, MOUNT_DELAY, ObjectChange};
-use regraft_model::{ApplicationName, Incident, Seconds, Timestamp};
+use regraft_model::{ApplicationName, Finding, Incident, ObjectKey, Seconds, Timestamp};
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +60,8 @@ pub(super) fn rank<'a>(
         let changes =
             changes.map(|change| as_first_pushed(application, change, outage, &incidents));
         let changes = changes.filter(|change| {
-            may_have_come_before(change, outage, restarted_at)
+            (may_have_come_before(change, outage, restarted_at)
+                || repaired_callee(change, outage, &incidents).is_some())
                 && !is_held(status, change)
                 && !cleared.contains(&(application, &change.object.to_string()))
         });
@@ -80,7 +81,10 @@ pub(super) fn rank<'a>(
             let Some((service, tie, mut odds)) = path.weigh(status, change) else {
                 continue;
             };
-            weigh_time(&mut odds, change, outage, restarted_at);
+            match repaired_callee(change, outage, &incidents) {
+                Some(callee) => odds.add_about(DuringRepair, &callee.qualified_name()),
+                None => weigh_time(&mut odds, change, outage, restarted_at),
+            }
             if odds.has(ServedWell)
                 && odds.has(CalleeFails)
                 && let Some(callee) = outage.broken_callees.first()
@@ -178,6 +182,25 @@ fn end_of_restart(outage: &Outage, graph: &Graph<'_>) -> Option<Timestamp> {
     });
     let ends = restarts.filter_map(ObjectChange::restarted_at);
     ends.max().map(|end| end.plus(RECONNECT))
+}
+
+/// The callee whose failure has hidden the onset of this outage, for a release of the origin that came just after its repair.
+/// Metrics show one unbroken failure then.
+fn repaired_callee<'a>(
+    change: &ObjectChange,
+    outage: &Outage,
+    incidents: &[&'a Incident],
+) -> Option<&'a ObjectKey> {
+    let onset = outage.onset();
+    if change.object != outage.origin.workload || change.precedes(onset) {
+        return None;
+    }
+    let is_just_before = |at: Timestamp| at < change.at && change.at <= at.plus(onset.lag);
+    let repairs = incidents.iter().copied();
+    let repairs = repairs.filter(|incident| incident.committed_at.is_some_and(is_just_before));
+    let findings = repairs.flat_map(|incident| incident.targets.get(&outage.cluster));
+    let mut repaired = findings.flatten().map(Finding::failing);
+    repaired.find(|workload| outage.is_below(workload))
 }
 
 fn may_have_come_before(

@@ -18,10 +18,11 @@ pub use take_back::{left_standing, owed};
 use crate::actions::{Trigger, is_due, repair, scale, shift_traffic};
 use crate::case::{Case, Decision, Stop};
 use crate::explain::bottleneck::bottleneck;
-use crate::explain::{Explained, in_words, of_signal, page_once};
+use crate::explain::{self, Explained, in_words, of_signal, page_once};
 use crate::guards::{self, signals_of};
 use crate::operation;
 use crate::pipeline::{held_back, run_draft, stopped};
+use crate::reasons::PageReason;
 use regraft_model::plan::{Action, Answer, Choice, Delivery, Rejected};
 use regraft_model::playbook::Rule;
 use regraft_model::{
@@ -70,10 +71,23 @@ pub(crate) fn decide(
             results,
         )
     };
-    decisions
+    let decision = decisions
         .into_iter()
         .min_by_key(rank)
-        .unwrap_or_else(nothing)
+        .unwrap_or_else(nothing);
+    unless_outage_has_paged(case, class, decision)
+}
+
+/// Slow answers during an outage are the same fault. regraft may still repair them, but does not page again.
+fn unless_outage_has_paged(case: &Case<'_>, class: SignalClass, decision: Decision) -> Decision {
+    if let Decision::Escalate { guards, .. } = &decision
+        && class == SignalClass::Slow
+        && let Some(other) = explain::page_for_same_outage(case)
+    {
+        let reason = PageReason::AlreadyPaged(other.id.clone());
+        return without_alternatives(explain::page(case, &reason, guards.clone()));
+    }
+    decision
 }
 
 /// Drops the default alternatives, which apply only to a rollback.

@@ -61,8 +61,9 @@ fn covers(incident: &Incident, finding: &Finding) -> bool {
         let mut clues = finding.clues.iter().filter(|clue| !clue.against);
         clues.any(|clue| clue.subject == known.qualified_name())
     };
-    let mut known = incident.targets.values().flatten().map(Finding::failing);
+    let mut known = incident.targets.values().flatten();
     let mut reverts = incident.plan.iter().map(|plan| plan.undoes());
-    known.any(|known| known == workload || is_callee(known))
-        || reverts.any(|revert| revert.suspect_inputs.contains_key(&workload.to_string()))
+    known.any(|known| {
+        known.failing() == workload || known.outage_has(workload) || is_callee(known.failing())
+    }) || reverts.any(|revert| revert.suspect_inputs.contains_key(&workload.to_string()))
 }

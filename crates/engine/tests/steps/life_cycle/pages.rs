@@ -76,6 +76,43 @@ fn a_revert_that_brings_no_relief_pages_within_two_minutes_and_one_that_does_pag
 }
 
 #[test]
+fn a_callers_bad_release_just_after_the_revert_of_its_callee_gets_its_own_incident() {
+    for open in [Storefront::open, Storefront::with_counters] {
+        for pause_s in [10, 60, 150] {
+            let mut shop = open();
+            shop.commit("cart", manifest("cart", "bad"));
+            shop.seconds_until(|shop| shop.failing_share() == 0.0);
+            shop.pass(pause_s);
+            shop.commit("api", manifest("api", "flaky"));
+            let to_incident = shop.seconds_until(|shop| !shop.incidents_of("api").is_empty());
+            let limit_s = if shop.has_counters { 150 } else { 300 };
+            assert!(to_incident <= limit_s, "{pause_s} s: {to_incident} s");
+            shop.pass(1500);
+            let seen = format!("{pause_s} s: {:#?}", shop.incidents());
+            assert_eq!(
+                shop.stories(),
+                ["cart: Verified", "api: Verified"],
+                "{seen}"
+            );
+            assert_eq!(shop.file("api"), manifest("api", "1"));
+        }
+    }
+}
+
+#[test]
+fn a_victim_that_is_still_in_its_back_off_after_the_revert_pages_nobody() {
+    let mut shop = Storefront::with_counters();
+    shop.commit("cart", manifest("cart", "bad"));
+    shop.crash("frontend", "");
+    shop.seconds_until(|shop| !shop.git.pushes().is_empty());
+    shop.pass(280);
+    shop.settle("frontend");
+    shop.pass(900);
+    assert_eq!(shop.repairs(), ["revert(cart): roll"]);
+    assert_eq!(shop.pages, [], "{:#?}", shop.incidents());
+}
+
+#[test]
 fn a_suspension_holds_the_repair_and_not_the_page() {
     let mut shop = Services::of(&[("web", server("web", 1, ""))]);
     shop.push(&[("web", server("web", 2, ""))]);

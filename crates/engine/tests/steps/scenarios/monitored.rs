@@ -72,6 +72,8 @@ pub(crate) struct MonitoredShop {
     pub(crate) hangs: bool,
     /// The metrics of other workloads, by controller.
     pub(crate) others: Vec<(&'static str, Vitals)>,
+    /// The share of the workload's requests that fail, if the source counts errors.
+    pub(crate) error_share: Option<f64>,
     /// Changes each pod before the watch sends it.
     pub(crate) edit_pod: fn(&mut Value),
     /// The time between two readings of the workload. Pods get one every 15 s at least.
@@ -102,6 +104,7 @@ impl MonitoredShop {
             is_focused: false,
             hangs: false,
             others: Vec::new(),
+            error_share: None,
             edit_pod: |_| {},
             interval_ms: MINUTE_MS,
             version: 1,
@@ -349,7 +352,13 @@ impl MonitoredShop {
                 metrics::series(controller, metric, values.collect())
             })
         };
-        workloads.flat_map(of_workload).collect()
+        let errors = self.error_share.map(|share| {
+            let values = times
+                .iter()
+                .map(|at| (Timestamp(*at), share * own.requests));
+            metrics::series(&controller, Metric::Errors, values.collect())
+        });
+        workloads.flat_map(of_workload).chain(errors).collect()
     }
 }
 
