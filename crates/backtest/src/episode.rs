@@ -197,6 +197,7 @@ impl<'a> Episode<'a> {
             end: screen
                 .end_of(&origin.workload, origin.impact.since)
                 .map(|end| before(end, STEP)..end),
+            pods_fail_with: None,
         };
         findings.add(timeline, release, finding);
         Some(())

@@ -2,7 +2,7 @@
 
 use crate::timeline::{Release, Timeline};
 use regraft_api::backtest::{PastAction, PastDecision};
-use regraft_model::{ApplicationName, ObjectKey, Policy, Revision, Timestamp};
+use regraft_model::{ApplicationName, FailureClass, ObjectKey, Policy, Revision, Timestamp};
 use regraft_remedy::{
     Assessment, Culprit, Disposition, Outage, PrimeSuspect, Suspect, disposition,
 };
@@ -21,6 +21,8 @@ pub(crate) struct Finding {
     pub(crate) decision: PastDecision,
     /// The failure ended within this time.
     pub(crate) end: Option<Range<Timestamp>>,
+    /// How the new pods fail; none if only requests do.
+    pub(crate) pods_fail_with: Option<FailureClass>,
 }
 
 impl Findings {
@@ -48,7 +50,16 @@ impl Findings {
 
     /// Of two decisions about a release, the stronger one counts, and then the earlier one.
     pub(crate) fn add(&mut self, timeline: &Timeline, release: &Release, mut finding: Finding) {
-        if let (PastAction::Revert, Some(danger)) = (finding.decision.action, &release.danger) {
+        let migration = release.migrations.iter().find(|migration| {
+            let class = finding.pods_fail_with;
+            timeline.application.policy.downgrades.need_review()
+                && class.is_none_or(|class| migration.may_have_run_despite(class))
+        });
+        let danger = release
+            .danger
+            .clone()
+            .or(migration.map(ToString::to_string));
+        if let (PastAction::Revert, Some(danger)) = (finding.decision.action, danger) {
             finding.decision.action = PastAction::Propose;
             finding.decision.reason.push_str(&format!("; {danger}"));
         }

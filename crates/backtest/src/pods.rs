@@ -8,7 +8,9 @@ use crate::rollout::{ASSUMED_WITHIN, Arrival, MAX_ROLLOUT, Rollout, Start};
 use crate::timeline::{Release, Timeline};
 use regraft_api::backtest::{PastAction, PastDecision};
 use regraft_model::impact::InEffect;
-use regraft_model::{Issue, ObjectKey, Observation, Policy, Ratio, Seconds, Timestamp};
+use regraft_model::{
+    FailureClass, Issue, ObjectKey, Observation, Policy, Ratio, Seconds, Timestamp,
+};
 use regraft_remedy::{Disposition, Doubt, Suspect};
 use regraft_signals::monitor::split_hash;
 use regraft_telemetry::{PastPart, PodSeries};
@@ -322,6 +324,13 @@ impl WorkloadPods {
                 reason,
             },
             end: Some(until..until.plus(MAX_PAUSE)),
+            pods_fail_with: Some(match failure.reason.as_str() {
+                "ErrImagePull" | "ImagePullBackOff" | "InvalidImageName" => FailureClass::ImagePull,
+                "CreateContainerConfigError" | "CreateContainerError" => {
+                    FailureClass::ContainerConfig
+                }
+                _ => FailureClass::CrashLoopBackOff,
+            }),
         })
     }
 }

@@ -141,3 +141,35 @@ fn the_saved_time_ends_with_the_failure_if_the_commit_comes_later() {
         &["web 1 → 2: revert, reverted, 12"],
     );
 }
+
+#[test]
+fn a_release_whose_migration_has_run_is_only_proposed() {
+    use regraft_api::backtest::PastAction::{Propose, Revert};
+    for (init, reason, expected) in [
+        ("migration", "CrashLoopBackOff", Propose),
+        ("migration", "ImagePullBackOff", Revert),
+        ("wait-for-db", "CrashLoopBackOff", Revert),
+    ] {
+        let mut timeline = Timeline::with_init_containers(&[(0, "web:1"), (100, "web:2")], &[init]);
+        let mut pods = Pods::of(&timeline.workloads().collect());
+        let series = |values: Vec<(Timestamp, f64)>| PodSeries {
+            namespace: "shop".into(),
+            pod: "web-ccccc-a".into(),
+            reason: reason.into(),
+            values,
+            ..PodSeries::default()
+        };
+        let failures = (101..120).map(|minute| (Timestamp(minute * 60_000), 1.0));
+        pods.take(PastPart {
+            starts: vec![series(vec![(Timestamp(0), 6000.0)])],
+            failures: vec![series(failures.collect())],
+            ..PastPart::default()
+        });
+        pods.date(&mut timeline);
+        let mut findings = Findings::default();
+        pods.find_failures(&timeline, &mut findings);
+        let found = findings.releases.values();
+        let actions: Vec<_> = found.map(|finding| finding.decision.action).collect();
+        assert_eq!(actions, [expected], "{init}, {reason}");
+    }
+}

@@ -12,7 +12,7 @@ use regraft_model::{
     Application, ApplicationName, Object, ObjectKey, Revision, Severity, SourceTree, Timestamp,
     TreeId, history,
 };
-use regraft_remedy::{PLAN_TRAILER, Revisions, dangers};
+use regraft_remedy::{Migration, PLAN_TRAILER, Revisions, dangers, migrations};
 use regraft_repo::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,6 +54,8 @@ pub(crate) struct Release {
     pub(crate) summary: String,
     /// Why its revert needs a person.
     pub(crate) danger: Option<String>,
+    /// The migrations that its revert would cross, if they ran.
+    pub(crate) migrations: Vec<Migration>,
     pub(crate) rollouts: Vec<Rollout>,
     pub(crate) arrival: Arrival,
 }
@@ -173,7 +175,7 @@ impl Timelines {
             .last_mut()
             .filter(|release| release.changed.is_empty())
         {
-            release.compare(&older, (objects, newer));
+            release.compare(&timeline.application, &older, (objects, newer));
             self.releases += 1;
         }
         for service in objects.iter().filter(|object| object.kind() == "Service") {
@@ -258,12 +260,18 @@ impl Release {
             versions: Vec::new(),
             summary: String::new(),
             danger: None,
+            migrations: Vec::new(),
             is_repair: false,
             rollouts: Vec::new(),
         }
     }
 
-    fn compare(&mut self, older: &Self, (old, new): (&[Object], &[Object])) {
+    fn compare(
+        &mut self,
+        application: &Application,
+        older: &Self,
+        (old, new): (&[Object], &[Object]),
+    ) {
         let (from, to) = (&older.outline.digests, &self.outline.digests);
         self.changed = from
             .keys()
@@ -297,6 +305,9 @@ impl Release {
         self.danger = dangers(&revert)
             .first()
             .map(|danger| format!("its revert {danger}"));
+        let release: Vec<&Object> = new.values().copied().collect();
+        let earlier: Vec<&Object> = old.values().copied().collect();
+        self.migrations = migrations(application, &revert, &release, &earlier);
         let named = history::Release {
             changes: VersionChange::between(&older.running, &self.running),
             objects: revert
@@ -316,6 +327,11 @@ mod tests {
     impl Timeline {
         /// The releases of the Deployment `shop/web`, each with its minute and its image.
         pub(crate) fn of_images(images: &[(i64, &str)]) -> Self {
+            Self::with_init_containers(images, &[])
+        }
+
+        /// The same with init containers of these names, which run the same image.
+        pub(crate) fn with_init_containers(images: &[(i64, &str)], names: &[&str]) -> Self {
             let mut timeline = Self {
                 application: Application::default(),
                 releases: Vec::new(),
@@ -323,9 +339,13 @@ mod tests {
             };
             let (mut all, mut newer) = (Timelines::default(), Vec::new());
             for (minute, image) in images.iter().rev() {
+                let init: Vec<_> = names
+                    .iter()
+                    .map(|name| serde_json::json!({"name": name, "image": image}))
+                    .collect();
                 let objects = vec![Object(serde_json::json!({
                     "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "shop"},
-                    "spec": {"template": {"spec": {"containers": [{"name": "web", "image": image}]}}},
+                    "spec": {"template": {"spec": {"initContainers": init, "containers": [{"name": "web", "image": image}]}}},
                 }))];
                 let commit = CommitDocument {
                     at: Timestamp(minute * 60_000),

@@ -133,6 +133,11 @@ pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
             (route.entrances, route.is_canary) = (None, false);
         }
     }
+    if !state.supports(Feature::OldPods) {
+        for finding in &mut status.findings {
+            finding.availability.only_old_pods_serve = false;
+        }
+    }
     if !state.supports(Feature::Serving) {
         (status.holdups, status.was_well, status.held_by) = Default::default();
         for finding in &mut status.findings {

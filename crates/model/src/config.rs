@@ -545,7 +545,7 @@ pub enum PartialFailure {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Downgrades {
-    /// It may refuse. If no pod would keep serving meanwhile, a person decides.
+    /// It may refuse. After signs of a migration, or if no pod would keep serving meanwhile, a person decides.
     #[default]
     Review,
     /// It can.

@@ -145,6 +145,9 @@ pub struct Availability {
     pub has_served: bool,
     /// When those inputs replaced others with which it served.
     pub replaced_at: Option<Timestamp>,
+    /// A repair has brought its inputs, and only pods from before them serve; since format 6.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_old_pods_serve: bool,
 }
 
 impl Availability {
@@ -253,6 +256,19 @@ impl Evidence {
     pub const ELSEWHERE: &str = "metrics of others";
     /// Longest text kept, in bytes: a line of a log or a condition's message; evidence is replicated.
     pub const MAX_TEXT_BYTES: usize = 400;
+
+    /// The container whose status it quotes, as in `.status.initContainerStatuses[migrate].state.waiting`.
+    #[must_use]
+    pub fn container(&self) -> Option<&str> {
+        let lists = [
+            ".status.containerStatuses[",
+            ".status.initContainerStatuses[",
+        ];
+        let rest = lists
+            .iter()
+            .find_map(|list| self.field.strip_prefix(*list))?;
+        Some(rest.split_once(']')?.0)
+    }
 }
 
 /// The status of one target, as its assigned member reports it.

@@ -1,16 +1,20 @@
 //! The versions that a revert takes back: which workloads belong together, and which may not survive it.
 //!
+//! A downgrade needs a person after a migration. Without signs of one, it does only if it stops all pods of a workload with state.
+//!
 //! Assumptions: manifests show a database only by the words in a pod's settings.
 
 use crate::case::{Basis, Case};
 use crate::explain::findings;
-use crate::history::{InputHistory, objects_of};
+use crate::guards::status;
+use crate::history::{InputHistory, find_object, objects_of};
+use crate::hooks::{has_started, stops_release};
+use crate::migration::{Migration, changes_version, migrations};
 use crate::revert::{Changes, Revert, touched_objects};
 use crate::trial::Reader;
 use regraft_model::workload::Pods;
-use regraft_model::{Finding, Object, ObjectKey, Policy, TargetKey};
+use regraft_model::{Application, Finding, Object, ObjectKey, Policy, TargetKey};
 use regraft_render::{Rendered, manifests, references};
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 /// A word of a pod's settings names a database if it begins with one of these, or is `db` or `dsn`.
@@ -55,11 +59,21 @@ pub(crate) fn with_companions(
     together
 }
 
-/// Why a revert may be one-way: a version that has served may have migrated its data, and the old one may refuse to start.
+/// Why a revert may be one-way: the new version may have migrated its data, and the old one may refuse to start.
 pub(crate) fn one_way(case: &Case<'_>, revert: &Revert<'_>) -> Option<String> {
-    let tip = LazyCell::new(|| manifests(case.application, &case.history.tip));
+    let (application, history) = (case.application, case.history);
+    downgrades_of(&revert.objects).next()?;
+    let tip = manifests(application, &history.tip);
+    let base = manifests(application, &history.base);
+    let migration = crossed(application, &revert.objects, &tip, &base)
+        .into_iter()
+        .find(|migration| has_run(case, revert, &tip, migration))
+        .or_else(|| migration_in_between(case, revert, &base));
+    if let Some(migration) = migration {
+        return for_review(&application.policy, &migration.to_string());
+    }
     let all = Vec::from_iter(findings(case).map(|(_, finding)| finding));
-    let mut risky = downgrades(&revert.objects)
+    let mut risky = stopping_downgrades(&revert.objects)
         .filter(|(key, _)| case.basis == Basis::Earlier || has_served(&all, key));
     let (key, state) = risky.find_map(|(key, running)| Some((key, state_of(&tip, running)?)))?;
     warning(&case.application.policy, &key.to_string(), state)
@@ -82,6 +96,11 @@ pub(crate) fn one_way_for(case: &Case<'_>, reader: &Reader) -> Option<String> {
         .peekable();
     running.peek()?;
     let all = Vec::from_iter(running.flat_map(|status| &status.findings));
+    let mut own = reader.migrations.iter();
+    if let Some(migration) = own.find(|migration| !migration.never_started(&all)) {
+        let reason = format!("in {}, {migration}", reader.name);
+        return for_review(&application.policy, &reason);
+    }
     let (key, state) = reader
         .stateful_downgrades
         .iter()
@@ -98,27 +117,96 @@ pub(crate) fn stateful_downgrades(
     changes: &Changes,
     tip: &Rendered,
 ) -> Vec<(ObjectKey, &'static str)> {
-    downgrades(changes)
+    stopping_downgrades(changes)
         .filter_map(|(key, running)| Some((key.clone(), state_of(tip, running)?)))
         .collect()
 }
 
-/// The running workloads that get other images while no pod serves.
-fn downgrades(changes: &Changes) -> impl Iterator<Item = (&ObjectKey, &Object)> {
-    changes.iter().filter_map(|(key, (running, restored))| {
-        let (running, restored) = (running.as_ref()?, restored.as_ref()?);
-        (!images(running).eq(images(restored)) && stops_all_pods(restored))
-            .then_some((key, running))
+/// The migrations of a release that these changes would cross, if they have run.
+pub(crate) fn crossed(
+    application: &Application,
+    changes: &Changes,
+    release: &Rendered,
+    earlier: &Rendered,
+) -> Vec<Migration> {
+    let release: Vec<&Object> = objects_of(release).collect();
+    let earlier: Vec<&Object> = objects_of(earlier).collect();
+    migrations(application, changes, &release, &earlier)
+}
+
+/// Whether a migration of the tip may have run in any cluster. The clusters may share their data.
+fn has_run(case: &Case<'_>, revert: &Revert<'_>, tip: &Rendered, migration: &Migration) -> bool {
+    if case.basis == Basis::Earlier {
+        return true;
+    }
+    let mut failing = revert.failing.iter();
+    let is_stopped = failing.all(|key| stops_release(tip, key));
+    let is_reached = !migration.is_hook || has_started(&revert.hook_runs, &migration.runner);
+    let mut clusters = case.application.clusters.iter();
+    is_reached
+        && clusters.any(|cluster| {
+            let status = status(case, cluster);
+            let Some(known) = case.incident.targets.get(cluster) else {
+                return status.is_some_and(|status| {
+                    let applied = status.applied.as_ref();
+                    applied.is_some_and(|applied| applied.tree == case.history.tip.id)
+                        && status.is_well_since().is_some()
+                });
+            };
+            let current = status.into_iter().flat_map(|status| &status.findings);
+            let findings: Vec<&Finding> = known.iter().chain(current).collect();
+            // Behind a failed hook, the old version still runs. The revert then downgrades nothing.
+            !is_stopped && !migration.never_started(&findings)
+        })
+}
+
+/// A migration of a version between the restored and the running one. No finding says any more whether it ran.
+fn migration_in_between(
+    case: &Case<'_>,
+    revert: &Revert<'_>,
+    base: &Rendered,
+) -> Option<Migration> {
+    let (_, earlier) = case.history.commits.split_last()?;
+    earlier.iter().find_map(|commit| {
+        let release = manifests(case.application, &commit.tree);
+        let mut changes = Changes::new();
+        for (key, running, restored) in downgrades_of(&revert.objects) {
+            if let Some(between) = find_object(&release, key)
+                && changes_version(running, between)
+            {
+                changes.insert(key.clone(), (Some(between.clone()), Some(restored.clone())));
+            }
+        }
+        crossed(case.application, &changes, &release, base).pop()
     })
 }
 
-fn warning(policy: &Policy, workload: &str, state: &str) -> Option<String> {
-    policy.downgrades.need_review().then(|| {
-        format!(
-            "the downgrade of {workload} may be one-way: the new version has run with {state}, and may have migrated its data. No pod would keep serving if the old version cannot start (`downgrades: Safe` in policy {} allows it)",
-            policy.name
-        )
+/// The objects that get another version, each as it runs and as it would be restored.
+fn downgrades_of(changes: &Changes) -> impl Iterator<Item = (&ObjectKey, &Object, &Object)> {
+    changes.iter().filter_map(|(key, (running, restored))| {
+        let (running, restored) = (running.as_ref()?, restored.as_ref()?);
+        changes_version(running, restored).then_some((key, running, restored))
     })
+}
+
+/// The running workloads that get another version while no pod serves.
+fn stopping_downgrades(changes: &Changes) -> impl Iterator<Item = (&ObjectKey, &Object)> {
+    downgrades_of(changes)
+        .filter(|(_, _, restored)| stops_all_pods(restored))
+        .map(|(key, running, _)| (key, running))
+}
+
+fn warning(policy: &Policy, workload: &str, state: &str) -> Option<String> {
+    let reason = format!(
+        "the downgrade of {workload} may be one-way: the new version has run with {state}, and may have migrated its data. No pod would keep serving if the old version cannot start"
+    );
+    for_review(policy, &reason)
+}
+
+fn for_review(policy: &Policy, reason: &str) -> Option<String> {
+    let name = &policy.name;
+    let text = format!("{reason} (`downgrades: Safe` in policy {name} allows it)");
+    policy.downgrades.need_review().then_some(text)
 }
 
 /// Only pods that failed from their start have served nobody.

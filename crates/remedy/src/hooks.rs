@@ -2,14 +2,14 @@
 
 use crate::case::Case;
 use crate::guards::{clusters, status};
-use crate::history::{InputHistory, objects_of};
+use crate::history::{InputHistory, find_object, objects_of};
 use crate::message::{in_words, notes, quote, wrap};
 use crate::revert::{Changes, Revert};
 use regraft_diff::waves::{is_hook_annotation, is_passing};
 use regraft_model::text::counted;
 use regraft_model::workload::{JOB, WorkloadKind};
 use regraft_model::{Application, Object, ObjectKey, Plan};
-use regraft_render::manifests;
+use regraft_render::{Rendered, manifests};
 use std::collections::{BTreeMap, BTreeSet};
 
 const HEADING: &str = "\nNot undone:\n\n";
@@ -85,9 +85,7 @@ pub(crate) fn runs(
         let rendered = manifests(application, state.files);
         let objects = objects_of(&rendered);
         let hooks: Vec<&Object> = objects.filter(|object| is_run_once(object)).collect();
-        let is_for_upgrades =
-            |hook: &&Object| has_event(hook, &EARLY_EVENTS) || has_event(hook, &LATE_EVENTS);
-        if state.files.reads.release && !hooks.iter().any(is_for_upgrades) {
+        if state.files.reads.release && !hooks.iter().any(|hook| runs_at_upgrade(hook)) {
             // The history holds installs. A hook that only an upgrade has shows in the status, and has no name here.
             let ordered = statuses.iter();
             for status in
@@ -188,6 +186,26 @@ pub(crate) fn write(text: &mut String, revert: &Revert<'_>) {
         INDENT,
         &format!("A rollback does not undo a {noun}: any migration that ran stays in place."),
     );
+}
+
+/// Whether the failing release may have reached a hook in any cluster.
+pub(crate) fn has_started(runs: &HookRuns, hook: &ObjectKey) -> bool {
+    let task = Task::Hook(hook.clone());
+    runs.keys().any(|(_, found)| *found == task)
+}
+
+/// Whether the failure of an object keeps the workloads of its release from being applied. The history lacks the hooks that a
+/// chart renders only at an upgrade, and those count as early ones.
+pub(crate) fn stops_release(tip: &Rendered, failing: &ObjectKey) -> bool {
+    match find_object(tip, failing) {
+        Some(hook) => is_run_once(hook) && has_event(hook, &EARLY_EVENTS),
+        None => WorkloadKind::named(&failing.kind).runs_once(),
+    }
+}
+
+/// Whether an upgrade runs a hook.
+pub(crate) fn runs_at_upgrade(hook: &Object) -> bool {
+    has_event(hook, &EARLY_EVENTS) || has_event(hook, &LATE_EVENTS)
 }
 
 /// Whether an object is a hook of no sync, such as the test of a chart. It orders no release.

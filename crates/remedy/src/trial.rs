@@ -60,6 +60,8 @@ pub(crate) struct Reader {
     pub(crate) danger: Option<String>,
     /// Its workloads whose downgrade may be one-way, each with its kind of state.
     pub(crate) stateful_downgrades: Vec<(ObjectKey, &'static str)>,
+    /// The migrations that its downgrades would cross, if they have run.
+    pub(crate) migrations: Vec<crate::migration::Migration>,
     /// Its changed and created objects, after the edits.
     pub(crate) changed: Vec<Object>,
     /// Its changed, created and deleted objects, and its workloads whose inputs change.
@@ -92,6 +94,7 @@ impl Reader {
             inputs: history::digests(&inputs),
             danger: dangers(&touched).into_iter().next(),
             stateful_downgrades: crate::downgrade::stateful_downgrades(&touched, &old),
+            migrations: crate::downgrade::crossed(application, &touched, &old, &new),
             changed: touched
                 .into_values()
                 .filter_map(|(_, after)| after)

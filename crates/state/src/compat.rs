@@ -76,6 +76,8 @@ pub enum Feature {
     Rewrites,
     /// Failing synthetic checks are an impact, and routes list their hosts and paths.
     Checks,
+    /// Findings say whether only pods from before a repair serve.
+    OldPods,
     /// Statuses say which services are idle.
     Users,
     /// Members report the abilities that they lack.
@@ -93,7 +95,7 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | Rewrites | Checks | Rebuilds | Users | Abilities => SIGHT_FORMAT,
+            Sight | OldPods | Rewrites | Checks | Rebuilds | Users | Abilities => SIGHT_FORMAT,
         }
     }
 }

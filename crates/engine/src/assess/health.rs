@@ -222,6 +222,11 @@ impl Assessor {
 }
 
 impl HealthContext<'_> {
+    /// Whether the target's inputs come from a repair that is not verified yet.
+    pub(super) fn runs_repair(&self) -> bool {
+        self.is_under_repair || self.rollback.is_some()
+    }
+
     /// Records the findings, and returns the unhealthy workloads.
     fn check_workloads(
         &self,

@@ -135,6 +135,9 @@ impl HealthContext<'_> {
             is_down: !known.serves && workload.workload_kind().pods != Pods::RunToCompletion,
             has_served: known.has_served,
             replaced_at: known.at.filter(|_| known.follows_service),
+            only_old_pods_serve: self.runs_repair()
+                && known.serves
+                && !release.newest_pod_serves(self.now),
         }
     }
 

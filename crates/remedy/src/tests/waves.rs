@@ -89,13 +89,39 @@ fn a_revert_says_that_a_migration_ran_and_does_not_show_it_as_going_back() {
         let mut repository =
             with_hooks(&[(name, "pre-install, pre-upgrade"), ("seed", "post-install")]);
         let plan = repository.plan(&mut repository.failing(&[]));
-        assert_eq!(plan.delivery, Delivery::Push, "{}", plan.message);
+        assert_eq!(plan.delivery, Delivery::Propose, "{}", plan.message);
         let expected = format!(
             "Hook Job {} ran in eu-west and us-east. A rollback does not undo a hook: any migration that ran stays in place.",
             name.replace("{{ .Values.tag }}", "bad")
         );
         assert_eq!(hooks_not_undone(&plan), Some(expected));
         assert!(!plan.message.contains("Job.batch"), "{}", plan.message);
+    }
+}
+
+#[test]
+fn a_downgrade_needs_a_person_only_after_a_hook_that_migrates_and_has_been_reached() {
+    for (hook, unfinished, delivery) in [
+        (("migrate", "post-upgrade"), None, Delivery::Propose),
+        (
+            ("migrate", "post-upgrade"),
+            Some(Occasion::Upgrade),
+            Delivery::Push,
+        ),
+        (
+            ("migrate", "pre-upgrade"),
+            Some(Occasion::Upgrade),
+            Delivery::Propose,
+        ),
+        (("announce", "pre-upgrade"), None, Delivery::Push),
+    ] {
+        let mut repository = with_hooks(&[hook]);
+        let mut scenario = repository.failing(&[]);
+        for cluster in ["eu-west", "us-east"] {
+            scenario.status(cluster, |status| status.unfinished = unfinished);
+        }
+        let plan = repository.plan(&mut scenario);
+        assert_eq!(plan.delivery, delivery, "{hook:?}: {}", plan.message);
     }
 }
 

@@ -42,8 +42,8 @@ maps! {
         stormWindow: Seconds = "5m", "10m";
         /// What regraft does if a commit fails in some clusters but works in others.
         partialFailure: OneOf<PartialFailure> = "Propose", "Revert";
-        /// Whether an older version can use the data of a newer one. With `Review`, a revert requires approval if the new version has
-        /// served requests, has a volume or a database, and no pod would keep serving.
+        /// Whether an older version can use the data of a newer one. With `Review`, a downgrade requires approval if the release shows
+        /// signs of a migration that ran, or if it stops all pods of a workload that has served with a volume or a database.
         downgrades: OneOf<Downgrades> = "Review", "Safe";
         /// Whether regraft's own sync blocks a commit that deploys an image or chart version that has already failed in the fleet.
         holdBadVersions: bool = "false", "true";

@@ -5,14 +5,18 @@
 
 use super::impact::time_to_take_effect;
 use super::{Verification, Verifier, is_repaired};
+use crate::Bug;
 use crate::heal::deployer::awaits_write;
 use crate::heal::ladder::climb;
 use crate::heal::{end, waiting_step};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Contrast, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::Action;
 use regraft_model::waiting::{PUSH_DEADLINE, arrived_at};
-use regraft_model::{Finding, ObjectKey, Ratio, Seconds, StepReason, TargetKey, Timestamp};
+use regraft_model::{
+    ClusterName, FailureClass, Finding, ObjectKey, Ratio, Seconds, StepReason, TargetKey, Timestamp,
+};
 use regraft_remedy::spec;
 use regraft_state::command::Transition;
 
@@ -84,6 +88,41 @@ impl Verifier<'_> {
             && finding.outside.is_empty()
             && !awaits_write(status, finding.failing())
             && (served_until_repair || had_serving_pod)
+    }
+
+    /// The evidence that a rollback has restored a version that cannot start, and has replaced one that can. The last old pod of a
+    /// rolling update hides that from the users only until its next eviction.
+    pub(super) fn failed_start(&self, cluster: &ClusterName, finding: &Finding) -> Option<String> {
+        let (symptom, availability) = (&finding.symptom, finding.availability);
+        let is_restored_version = matches!(self.plan.action, Action::Rollback(_))
+            && symptom.newest_template.is_some()
+            && !symptom.class.is_measured()
+            && !symptom.class.is_verdict()
+            && finding.outside.is_empty();
+        if !is_restored_version || self.state.is_planted(Bug::HarmIgnored) {
+            return None;
+        }
+        let mut before = self.incident.targets.get(cluster).into_iter().flatten();
+        let reverted_has_served =
+            before.any(|known| known.symptom.class.is_measured() || known.availability.has_served);
+        let helps_elsewhere = self
+            .step
+            .clusters_in_sight()
+            .filter_map(|other| self.step.status_in(other))
+            .any(|status| status.is_well_since().is_some());
+        // The unready pods may be old ones, while the restored ones still start.
+        let is_stuck = availability.only_old_pods_serve && symptom.class != FailureClass::NotReady;
+        let rest = if is_stuck && (reverted_has_served || !helps_elsewhere) {
+            "only pods from before the rollback still serve"
+        } else if availability.is_down && reverted_has_served && !helps_elsewhere {
+            "no pod serves"
+        } else {
+            return None;
+        };
+        Some(format!(
+            "the restored version of {} cannot start in {cluster} ({}), and {rest}",
+            symptom.workload, symptom.class
+        ))
     }
 
     /// More errors at the origin of the incident's outage.

@@ -132,7 +132,13 @@ impl Verifier<'_> {
         tree: TreeId,
     ) -> Transition {
         let incident = self.incident;
-        if has_next_rung(incident) || self.fails_as_before() {
+        let goes_on = has_next_rung(incident) || self.fails_as_before();
+        if let Some(harm) = self.failed_start(cluster, finding)
+            && !goes_on
+        {
+            return self.answer_harm(&harm);
+        }
+        if goes_on || incident.was_made_worse() {
             let (workload, class) = (&finding.symptom.workload, finding.symptom.class);
             return climb(
                 self.step,
@@ -192,7 +198,7 @@ fn why_not_helped(
             "{committed} is applied in {cluster}, and {workload} fails with {class}; the rollback stays"
         ),
         (None, _) => format!(
-            "{committed} is applied in {cluster}, and {workload} still fails with {class}; the commit stays, because it restores the last working state"
+            "{committed} is applied in {cluster}, and {workload} still fails with {class}; the commit stays, because the reverted version failed too"
         ),
         (Some(_), Some(_)) => format!(
             "{committed} is applied in {cluster}, and {workload} fails with {class}; the added replicas stay until the load drops"

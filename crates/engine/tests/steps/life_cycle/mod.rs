@@ -3,6 +3,7 @@
 mod ends;
 mod extent;
 mod harm;
+mod migrations;
 mod pages;
 mod turns;
 
