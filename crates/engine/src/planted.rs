@@ -3,12 +3,14 @@
 
 use crate::{Engine, MemberState};
 use regraft_model::apply::{ClusterEvent, KindScope};
+use regraft_model::config::Downgrades;
 use regraft_model::finding::{Change, SyncState, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::plan::{Action, TakeBack};
 use regraft_model::sight::EvidenceSource;
 use regraft_model::{
-    Health, Incident, IncidentId, Plan, Policy, Signal, SyncReason, TargetKey, Timestamp,
+    Application, Health, Incident, IncidentId, Plan, Policy, Signal, SyncReason, TargetKey,
+    Timestamp,
 };
 use regraft_remedy::{INCIDENT_TRAILER, PLAN_TRAILER};
 use std::borrow::Cow;
@@ -63,6 +65,8 @@ pub enum Bug {
     JudgedEarly,
     /// A repair that does harm stays.
     HarmIgnored,
+    /// Every downgrade counts as safe.
+    MigrationIgnored,
     /// A decision waits for every cluster.
     AwayBlocks,
     /// An approved repair waits for the locks of other applications.
@@ -97,6 +101,18 @@ impl MemberState {
     pub(crate) const fn is_planted(&self, _bug: Bug) -> bool {
         false
     }
+}
+
+/// The application as `remedy` gets it: a bug may declare its downgrades safe.
+pub(crate) fn hide_migrations<'a>(
+    state: &MemberState,
+    application: &'a Application,
+) -> Cow<'a, Application> {
+    let mut application = Cow::Borrowed(application);
+    if state.is_planted(Bug::MigrationIgnored) {
+        application.to_mut().policy.downgrades = Downgrades::Safe;
+    }
+    application
 }
 
 /// The history as `remedy` gets it: a bug may hide our own commits in it.

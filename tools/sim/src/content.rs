@@ -110,6 +110,8 @@ pub(crate) enum Flavour {
     Leaky,
     /// One pod serves and the others crash. After that, the first version crashes in that cluster.
     OneWay,
+    /// Migrates its data at its start, as a variable shows, and then crashes.
+    Migrating,
 }
 
 impl Flavour {
@@ -135,6 +137,7 @@ impl Flavour {
             Flavour::Strict => "-strict",
             Flavour::Leaky => "-leaky",
             Flavour::OneWay => "-oneway",
+            Flavour::Migrating => "-migrating",
         }
     }
 
@@ -151,6 +154,7 @@ impl Flavour {
             Flavour::Strict,
             Flavour::Leaky,
             Flavour::OneWay,
+            Flavour::Migrating,
         ]
         .into_iter()
         .find(|flavour| image.ends_with(flavour.suffix()))
@@ -342,11 +346,16 @@ impl Workload {
             .url()
             .map(|url| format!("          args: [{url}]\n"))
             .unwrap_or_default();
+        let switch = if self.image.flavour == Flavour::Migrating {
+            "            - name: RUN_MIGRATIONS\n              value: \"true\"\n"
+        } else {
+            ""
+        };
         format!(
             "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: {name}\n  namespace: {namespace}\nspec:\n  \
              replicas: {replicas}\n  progressDeadlineSeconds: {deadline_s}\n{strategy}  selector:\n    matchLabels:\n      app: {name}\n  \
              template:\n    metadata:\n{annotations}      labels:\n        app: {name}\n    spec:\n      containers:\n        \
-             - name: main\n          image: {}\n          env:\n            - name: NOTE\n              value: \"{note}\"\n{args}",
+             - name: main\n          image: {}\n          env:\n            - name: NOTE\n              value: \"{note}\"\n{switch}{args}",
             self.tag()
         )
     }
@@ -389,6 +398,12 @@ impl Workload {
         });
         if self.strategy == Strategy::Recreate {
             object["spec"]["strategy"] = json!({"type": "Recreate"});
+        }
+        if self.image.flavour == Flavour::Migrating
+            && let Some(variables) =
+                object["spec"]["template"]["spec"]["containers"][0]["env"].as_array_mut()
+        {
+            variables.push(json!({"name": "RUN_MIGRATIONS", "value": "true"}));
         }
         if let Some(url) = self.url() {
             object["spec"]["template"]["spec"]["containers"][0]["args"] = json!([url]);

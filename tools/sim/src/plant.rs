@@ -88,6 +88,8 @@ pub enum PlantedBug {
     JudgedEarly,
     /// Nothing looks for the harm of a repair.
     HarmIgnored,
+    /// Every downgrade counts as safe.
+    MigrationIgnored,
     /// A decision waits for every cluster.
     AwayBlocks,
     /// An approved repair waits for the locks of other applications.
@@ -147,6 +149,7 @@ impl PlantedBug {
         PlantedBug::RungLeft,
         PlantedBug::JudgedEarly,
         PlantedBug::HarmIgnored,
+        PlantedBug::MigrationIgnored,
         PlantedBug::AwayBlocks,
         PlantedBug::ApprovalQueues,
         PlantedBug::SilentWait,
@@ -198,6 +201,7 @@ impl PlantedBug {
             self,
             PlantedBug::JudgedEarly
                 | PlantedBug::HarmIgnored
+                | PlantedBug::MigrationIgnored
                 | PlantedBug::AwayBlocks
                 | PlantedBug::ApprovalQueues
                 | PlantedBug::SilentWait
@@ -251,6 +255,7 @@ impl PlantedBug {
             PlantedBug::RungLeft => Some(Bug::RungLeft),
             PlantedBug::JudgedEarly => Some(Bug::JudgedEarly),
             PlantedBug::HarmIgnored => Some(Bug::HarmIgnored),
+            PlantedBug::MigrationIgnored => Some(Bug::MigrationIgnored),
             PlantedBug::AwayBlocks => Some(Bug::AwayBlocks),
             PlantedBug::ApprovalQueues => Some(Bug::ApprovalQueues),
             PlantedBug::SilentWait => Some(Bug::SilentWait),
@@ -304,6 +309,7 @@ impl PlantedBug {
             PlantedBug::RungLeft => "rung-left",
             PlantedBug::JudgedEarly => "judged-early",
             PlantedBug::HarmIgnored => "harm-ignored",
+            PlantedBug::MigrationIgnored => "migration-ignored",
             PlantedBug::AwayBlocks => "away-blocks",
             PlantedBug::ApprovalQueues => "approval-queues",
             PlantedBug::SilentWait => "silent-wait",

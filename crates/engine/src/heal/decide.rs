@@ -252,7 +252,7 @@ impl Remediation {
             now,
             installation: step.state.installation.as_deref().unwrap_or_default(),
             incident: &planted::hide_last_rung(step.state, incident),
-            application,
+            application: &planted::hide_migrations(step.state, application),
             fleet: &fleet,
             history: &history,
             basis: basis(step.state, incident, application).0,

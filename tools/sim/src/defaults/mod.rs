@@ -77,6 +77,8 @@ struct Release {
     twist: Twist,
     strategy: Strategy,
     needs_approval: bool,
+    /// Whether its pods migrate their data before they crash.
+    migrates: bool,
     /// How long its twist keeps the revert from the pods.
     hold_ms: i64,
     /// How long people take to answer a proposal.
@@ -221,12 +223,19 @@ impl World {
     pub(crate) fn schedule_defaults(&mut self) {
         let (begin, is_rush) = (EPOCH_MS + FIRST_RELEASE_MS, self.defaults.is_rush);
         self.reach("worlds");
-        for release in self.defaults.releases.clone() {
-            let flavour = match release.twist {
+        for (index, release) in self.defaults.releases.clone().into_iter().enumerate() {
+            let mut flavour = match release.twist {
                 Twist::Partial => Flavour::Picky,
                 Twist::Harmful => Flavour::OneWay,
                 _ => [Flavour::Crash, Flavour::Missing, Flavour::NoConfig][self.rng.below(3)],
             };
+            // The time of the release is random already, and a draw of its own would change every world.
+            let is_plain_crash = release.twist == Twist::Plain && flavour == Flavour::Crash;
+            if is_plain_crash && !is_rush && release.at % 2 == 0 {
+                flavour = Flavour::Migrating;
+                self.defaults.releases[index].migrates = true;
+                self.reach("releases that migrate");
+            }
             let service = release.team;
             self.at(
                 release.at,

@@ -13,6 +13,7 @@ const HARM: &str = "harm: a repair that makes things worse is taken back at once
 const PROGRESS: &str = "progress: a bad release is reverted or proposed within three minutes, though a cluster is away";
 const CAUTION: &str =
     "caution: only a person reverts a release that was last seen healthy in a cluster";
+const MIGRATION: &str = "migration: only a person reverts a release that has migrated its data";
 const DECISIONS: &str =
     "decisions: an approval is carried out now, and a queued repair in its turn";
 const PAGES: &str = "pages: one fault, one page, in time";
@@ -51,6 +52,9 @@ impl World {
     pub(super) fn check_automatic_revert(&mut self, release: &Release) {
         if release.was_healthy_away() {
             self.fail_release(CAUTION, release, "nobody approved its revert");
+        }
+        if release.migrates {
+            self.fail_release(MIGRATION, release, "nobody approved its downgrade");
         }
     }
 

@@ -58,7 +58,7 @@ impl Behaviour {
             Flavour::Rough if set_age_ms < ROUGH_MS => Behaviour::Crash,
             Flavour::Picky if is_first_cluster => Behaviour::Crash,
             Flavour::Rough | Flavour::Picky => Behaviour::Good,
-            Flavour::Crash | Flavour::OneWay => Behaviour::Crash,
+            Flavour::Crash | Flavour::OneWay | Flavour::Migrating => Behaviour::Crash,
             Flavour::Missing => Behaviour::Missing,
             Flavour::NoConfig => Behaviour::NoConfig,
             Flavour::Stuck => Behaviour::Stuck,

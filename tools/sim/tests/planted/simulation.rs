@@ -296,6 +296,11 @@ fn ignored_harm_is_found() {
 }
 
 #[test]
+fn a_pushed_downgrade_across_a_migration_is_found() {
+    check_with_defaults(PlantedBug::MigrationIgnored, 1, "migration");
+}
+
+#[test]
 fn a_missing_cluster_that_blocks_the_others_is_found() {
     check_with_defaults(PlantedBug::AwayBlocks, 1, "progress");
 }
