@@ -5,7 +5,8 @@ use crate::case::Case;
 use crate::edit::{diff_hash, restored};
 use crate::explain::repaired;
 use crate::guards;
-use crate::history::{self, OPTIONS, changed_paths, objects_of, path_of, same_file};
+use crate::history::{self, InputHistory, OPTIONS, changed_paths, objects_of, path_of, same_file};
+use crate::later_commits::has_only_kept_changes;
 use crate::message::{MAX_SUBJECT_CHARS, trailers};
 use crate::partial::text_after;
 use crate::revert::touched_objects;
@@ -71,7 +72,7 @@ pub enum Violation {
     /// The restored files cannot be rendered.
     #[error("the restored files cannot be rendered")]
     RestoredTreeBroken,
-    /// A failing workload would not get its inputs of the last verified revision.
+    /// A failing workload would not get its inputs of the last verified revision, apart from later commits that stay.
     #[error("the revert would not restore the configuration of {0} to the last verified revision")]
     InputsDiffer(ObjectKey),
     /// The hash is not that of the edits.
@@ -307,7 +308,7 @@ fn check_coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
 }
 
 /// The single values of objects, by object and path.
-type Values = BTreeMap<(ObjectKey, String), Value>;
+pub(crate) type Values = BTreeMap<(ObjectKey, String), Value>;
 
 /// The commits that are no suspects, and whose value a partial revert would replace with the one before it. This compares
 /// built objects, so it does not rely on the merge of texts.
@@ -364,7 +365,7 @@ fn lost_values(plan: &Plan, case: &Case<'_>) -> BTreeSet<Violation> {
 }
 
 /// A list counts as one value unless its items have names: positions move when a revert removes an item.
-fn flatten(values: &mut Values, object: &ObjectKey, path: &str, value: &Value) {
+pub(crate) fn flatten(values: &mut Values, object: &ObjectKey, path: &str, value: &Value) {
     let children: Option<Vec<(&str, &Value)>> = match value {
         Value::Object(fields) => Some(
             fields
@@ -397,14 +398,32 @@ fn check_inputs(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
         Ok(rendered) => {
             let good = manifests(case.application, &case.history.base);
             let good = history::inputs(&good, &failing);
-            found.extend(
-                history::inputs(&rendered, &failing)
-                    .into_iter()
-                    .filter(|(key, digest)| good.get(key) != Some(digest))
-                    .map(|(key, _)| Violation::InputsDiffer(key)),
-            );
+            let mut differing = history::inputs(&rendered, &failing);
+            differing.retain(|key, digest| good.get(key) != Some(&*digest));
+            if !differing.is_empty() && !keeps_later_commits(plan, case, &failing, &rendered) {
+                found.extend(differing.into_keys().map(Violation::InputsDiffer));
+            }
         }
     }
+}
+
+/// Whether the failing workloads differ from the last verified revision only by commits that followed the plan's first suspect.
+fn keeps_later_commits(
+    plan: &Plan,
+    case: &Case<'_>,
+    failing: &BTreeSet<ObjectKey>,
+    after: &Rendered,
+) -> bool {
+    let mut states = InputHistory::of(case, failing);
+    let (reverted, kept): (BTreeSet<usize>, BTreeSet<usize>) =
+        states.suspects().into_iter().partition(|index| {
+            let revision = &case.history.commits[*index].revision;
+            plan.undoes().suspects.contains(revision)
+        });
+    let ends = reverted.first().zip(kept.first());
+    let are_later = ends.is_some_and(|(suspect, other)| suspect < other);
+    states.kept = kept;
+    are_later && has_only_kept_changes(case, &states, after)
 }
 
 fn check_metadata(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {

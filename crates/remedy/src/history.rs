@@ -28,6 +28,8 @@ pub(crate) struct InputState<'a> {
 pub(crate) struct InputHistory<'a> {
     pub(crate) base: InputState<'a>,
     pub(crate) after: Vec<InputState<'a>>,
+    /// Indices of the commits that changed the inputs, and are no suspects: see [`crate::later_commits`].
+    pub(crate) kept: BTreeSet<usize>,
 }
 
 impl<'a> InputHistory<'a> {
@@ -52,7 +54,11 @@ impl<'a> InputHistory<'a> {
             }
         });
         let after = after.collect();
-        Self { base, after }
+        Self {
+            base,
+            after,
+            kept: BTreeSet::new(),
+        }
     }
 
     /// The last state.
@@ -99,11 +105,17 @@ impl<'a> InputHistory<'a> {
 
     /// How many commits came before a trouble. None if it began before the base, or with inputs that a force push has removed.
     pub(crate) fn count_before(&self, workload: &ObjectKey, trouble: &Trouble) -> Option<usize> {
-        let applied = trouble.applied.as_ref().map(|applied| &applied.tree);
+        let is_applied = |state: &InputState<'_>| match &trouble.applied {
+            Some(applied) if applied.tree.0.is_empty() => state
+                .commit
+                .is_some_and(|commit| commit.revision == applied.revision),
+            Some(applied) => state.files.id == applied.tree,
+            None => false,
+        };
         let has_inputs = |state: &InputState<'_>| {
             state.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
         };
-        self.count_up_to(|state| Some(&state.files.id) == applied)
+        self.count_up_to(is_applied)
             .or_else(|| self.count_up_to(has_inputs))
     }
 
@@ -113,7 +125,7 @@ impl<'a> InputHistory<'a> {
         count.or_else(|| matches(&self.base).then_some(0))
     }
 
-    /// Indices of the commits that changed the inputs since they last were those of the base, oldest first.
+    /// Indices of the commits that changed the inputs since they last were those of the base, oldest first, without the kept ones.
     pub(crate) fn suspects(&self) -> Vec<usize> {
         let mut suspects = Vec::new();
         for (index, state) in self.after.iter().enumerate() {
@@ -127,7 +139,14 @@ impl<'a> InputHistory<'a> {
                 suspects.extend(first..=index);
             }
         }
+        suspects.retain(|index| !self.kept.contains(index));
         suspects
+    }
+
+    /// The commits that stay, although they changed the inputs.
+    pub(crate) fn kept_commits(&self) -> Vec<&'a Commit> {
+        let kept = self.kept.iter();
+        kept.filter_map(|index| self.after[*index].commit).collect()
     }
 
     /// The commits of [`Self::suspects`].

@@ -31,6 +31,7 @@ mod history;
 mod hooks;
 mod hunks;
 mod ladder;
+mod later_commits;
 mod message;
 mod migration;
 mod nodes;

@@ -99,6 +99,8 @@ pub enum WaitReason {
     NoFailingPods,
     /// This commit may be the fix, or else the one with which another incident has just ended.
     PossibleFix(Option<Revision>),
+    /// This commit came after the pods began to fail, and has not run for `confirmFor`.
+    FixIsStarting(Revision),
     /// The incident does not have the newest suspect yet.
     NewSuspect,
     /// This cause outside Git may pass.
@@ -134,6 +136,11 @@ impl fmt::Display for WaitReason {
                 let commit = commit.as_ref().map_or("the last commit", Revision::short);
                 write!(f, "metrics do not show yet whether {commit} is the fix")
             }
+            Self::FixIsStarting(commit) => write!(
+                f,
+                "{} may be the fix, and has not run for long enough to tell",
+                commit.short()
+            ),
             Self::NewSuspect => f.write_str(
                 "regraft has found a new suspect commit, and is still adding it to the incident",
             ),

@@ -2,12 +2,14 @@
 //!
 //! Guarantees: the edits touch only files that suspects changed among the application's inputs. A file that nobody else changed
 //! goes back to the last verified revision, except for the releases of other workloads in it. In any other file, only the
-//! suspects' hunks go back. The failing workloads then have their verified inputs, and no change by another commit is lost.
+//! suspects' hunks go back. The failing workloads then have their verified inputs, apart from the changes of
+//! [later commits that stay](crate::later_commits), and no change by another commit is lost.
 
 use crate::case::{Basis, Case, Stop};
 use crate::edit::restored;
 use crate::history::{self, InputHistory, Inputs, OPTIONS, changed_paths, path_of, same_file};
 use crate::hooks::{self, HookRuns, without_hooks};
+use crate::later_commits::has_only_kept_changes;
 use crate::options;
 use crate::partial::{
     has_version_only_suspect, is_read_by_pods, revert_hunks, spare_other_workloads,
@@ -32,6 +34,8 @@ pub(crate) struct Revert<'a> {
     pub(crate) suspects: Vec<&'a Commit>,
     /// Commits after the last verified revision that stay.
     pub(crate) kept: Vec<&'a Commit>,
+    /// Those of them that changed the failing workloads.
+    pub(crate) kept_fixes: Vec<&'a Commit>,
     pub(crate) edits: Vec<Edit>,
     /// Whether the edits revert hunks, and so do not restore the verified files or documents.
     pub(crate) is_partial: bool,
@@ -147,8 +151,10 @@ pub(crate) fn of_suspects<'a>(
         hook_runs.extend(hooks::runs(case, states, &failing));
     }
     let kept = (0..states.after.len()).filter(|index| !suspects.contains(index));
+    let restored_inputs = history::inputs(&restoration.after, &failing);
     Ok(Revert {
         hook_runs,
+        kept_fixes: states.kept_commits(),
         failing,
         suspects: states.suspect_commits(),
         kept: kept
@@ -160,7 +166,7 @@ pub(crate) fn of_suspects<'a>(
         objects,
         mixes_releases,
         suspect_inputs: states.tip().inputs.clone(),
-        restored_inputs: states.base.inputs.clone(),
+        restored_inputs,
         refused: None,
     })
 }
@@ -224,7 +230,7 @@ fn revert_suspects(
         .unwrap_or_else(|| nothing_to_restore(case, states, &suspects)))
 }
 
-/// The objects after edits, if the failing workloads have their verified inputs among them.
+/// The objects after edits, if the failing workloads have their verified inputs among them, with the changes of the kept commits.
 fn prove(
     case: &Case<'_>,
     states: &InputHistory<'_>,
@@ -247,7 +253,13 @@ fn prove(
         }
     }
     let after = render_or_stop(case, &files, "RestoreBroken", "the restored tree")?;
-    if history::inputs(&after, failing) != states.base.inputs {
+    let inputs = history::inputs(&after, failing);
+    let is_restored = if states.kept.is_empty() {
+        inputs == states.base.inputs
+    } else {
+        inputs != states.tip().inputs && has_only_kept_changes(case, states, &after)
+    };
+    if !is_restored {
         return Err(Stop::escalate(
             "RestoreInsufficient",
             format!(

@@ -6,6 +6,7 @@
 
 mod ahead;
 mod answers;
+mod attempted_fixes;
 mod backends;
 mod baselines;
 mod blame;

@@ -6,6 +6,7 @@ use crate::disposition::{Culprit, Disposition, Owner, Suspect, disposition};
 use crate::explain::{assess, page};
 use crate::guards;
 use crate::history::InputHistory;
+use crate::later_commits::narrowed;
 use crate::parked::keep_replicas;
 use crate::partial::admissible_part;
 use crate::pipeline::{self, Change, held_back, stopped};
@@ -68,8 +69,17 @@ fn revert(
     disposition: &Disposition,
     mut results: Vec<GuardResult>,
 ) -> Decision {
-    let states = InputHistory::of(case, &suspect.objects);
-    let revert = revert::draft(case, &states, suspect.objects.clone());
+    let mut states = narrowed(case, &InputHistory::of(case, &suspect.objects));
+    let mut revert = revert::draft(case, &states, suspect.objects.clone());
+    let mut risk = None;
+    if !states.kept.is_empty() && matches!(revert, Err(Stop::Escalate { .. })) {
+        risk = Some(format!(
+            "the revert also undoes {}, which came after the failure began, because regraft cannot revert the earlier commits alone",
+            short_revisions(&states.kept_commits())
+        ));
+        states.kept.clear();
+        revert = revert::draft(case, &states, suspect.objects.clone());
+    }
     // A person's own fix needs no more evidence, and the guards need the trial build first.
     if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = revert {
         return stopped(stop, results);
@@ -80,7 +90,12 @@ fn revert(
     }
     let revert = revert.and_then(|revert| keep_replicas(case, revert));
     match revert.and_then(|revert| admissible_part(case, revert)) {
-        Ok(revert) => pipeline::run(case, Change::of_revert(case, &states, &revert), results),
+        Ok(revert) => {
+            let mut change = Change::of_revert(case, &states, &revert);
+            let risks = change.risk.take().into_iter().chain(risk);
+            change.risk = risks.reduce(|all, risk| format!("{all}; {risk}"));
+            pipeline::run(case, change, results)
+        }
         Err(stop) => stopped(stop, results),
     }
 }

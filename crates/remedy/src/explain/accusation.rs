@@ -88,25 +88,31 @@ impl Outage {
     /// A commit that has changed the prime suspect's objects again, so recently that metrics cannot show whether it is the fix.
     #[must_use]
     pub fn pending_fix(&self, now: Timestamp) -> Option<&Revision> {
-        let later = self.prime_suspect()?.later.as_ref()?;
         let lag = self.origin.impact.lag;
-        let mut due = later.at.plus(lag);
-        // Counts show a fix far sooner than rates.
-        if let Some(effect) = later.in_effect.filter(|_| self.onset().has_dated_errors()) {
-            due = due.min(effect.until.plus(Seconds(lag.0 / 4)));
-        }
-        (now < due).then_some(&later.revision)
+        let due = |later: &ObjectChange| match later.in_effect {
+            // Counts show a fix far sooner than rates.
+            Some(effect) if self.onset().has_dated_errors() => {
+                effect.until.plus(Seconds(lag.0 / 4))
+            }
+            Some(effect) => effect.until.plus(lag),
+            // A doubt takes the place of this wait if its rollout does not end.
+            None => later.at.plus(lag),
+        };
+        let pending = self.later_changes().find(|&later| now < due(later))?;
+        Some(&pending.revision)
+    }
+
+    /// The prime suspect, and the suspects that its revert includes.
+    pub(super) fn accused_together(&self) -> impl Iterator<Item = &RankedChange> {
+        let prime = self.prime_suspect();
+        let all = self.suspects.iter();
+        all.filter(move |other| prime.is_some_and(|prime| prime.takes_along(other)))
     }
 
     /// The prime suspect, with the changes of its application that nothing tells apart from it.
     pub(super) fn accusation(&self) -> Option<Accusation<'_>> {
         let suspect = self.prime_suspect()?;
-        let own = Vec::from_iter(
-            self.suspects
-                .iter()
-                .filter(|other| suspect.takes_along(other)),
-        );
-        let changes = own.iter().flat_map(|own| &own.changes);
+        let changes = self.accused_together().flat_map(|own| &own.changes);
         let mut odds = suspect.odds.clone();
         if let Some(rival) = self
             .suspects
@@ -115,7 +121,8 @@ impl Outage {
         {
             odds.add_about(Rival, &rival);
         }
-        if let Some(later) = own.iter().find_map(|own| own.later.as_ref()) {
+        // One that is in effect has been seen not to help, once `pending_fix` is over.
+        if let Some(later) = self.later_changes().find(|later| later.in_effect.is_none()) {
             odds.add_about(PossibleFix, later.revision.short());
         }
         self.add_doubts(&mut odds, suspect);

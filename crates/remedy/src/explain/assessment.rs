@@ -3,6 +3,7 @@
 //! Guarantees: the incident's findings only say why it opened. Each assessment finds the failure again in the newest statuses (I7).
 
 use super::accusation::Accusation;
+use super::attempted_fix::{awaited_fix, inseparable_fix};
 use super::blame::failing_workloads;
 use super::doubts::{self, cause_elsewhere, coinciding_failure, unconfirmed_coinciding_failure};
 use super::ownership::{is_about, owner_of_outage};
@@ -83,6 +84,8 @@ fn accused_change(case: &Case<'_>, outage: &Outage) -> Culprit {
         suspect.evidence = format!("the prime suspect is {name}: {reasons}");
         suspect.doubts.extend(cause_elsewhere(case));
         suspect.doubts.extend(accusation.odds.doubts());
+        let fix = inseparable_fix(case, outage, &suspect.objects);
+        suspect.doubts.extend(fix);
     })
 }
 
@@ -124,6 +127,9 @@ fn own_change(case: &Case<'_>) -> Culprit {
         let inputs = InputHistory::of(case, &suspect.objects);
         suspect.doubts.extend(coinciding);
         suspect.doubts.extend(doubts::of_own_change(case, &inputs));
+        if suspect.missing_evidence.is_none() && doubts::possible_fix(case, &inputs).is_some() {
+            suspect.missing_evidence = awaited_fix(case, &inputs);
+        }
     })
 }
 

@@ -28,7 +28,7 @@ pub fn suspects(case: &Case<'_>, diagnosis: &Diagnosis) -> Vec<Revision> {
     if resolved_version(case).is_some() && check_base_build(case, &states).is_err() {
         return Vec::new();
     }
-    let commits = states.suspect_commits();
+    let commits = crate::later_commits::narrowed(case, &states).suspect_commits();
     let newest = &commits[commits.len().saturating_sub(Diagnosis::MAX_SUSPECTS)..];
     Vec::from_iter(newest.iter().map(|commit| commit.revision.clone()))
 }

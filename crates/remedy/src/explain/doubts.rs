@@ -1,11 +1,12 @@
 //! Why a person has to judge whether a workload's own commits have broken it.
 
+use super::attempted_fix::do_earlier_pods_fail;
 use super::{Graph, began_with_blamed, blamed, current, only_release_fails, troubles};
 use crate::bots::is_by_bot;
 use crate::case::{Basis, Case};
 use crate::history::InputHistory;
 use crate::reasons::{Doubt, Pending, WaitReason};
-use regraft_model::finding::{Change, Template};
+use regraft_model::finding::Change;
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{ClusterName, Evidence, FailureClass, Observation, Seconds};
 
@@ -50,8 +51,9 @@ fn callee_has_moved(case: &Case<'_>) -> Option<Doubt> {
 }
 
 fn older_pods_fail(case: &Case<'_>) -> Option<Doubt> {
-    let (cluster, finding) =
-        blamed(case).find(|(_, finding)| finding.symptom.template == Template::AlsoOlder)?;
+    let (cluster, finding) = blamed(case).find(|(cluster, finding)| {
+        do_earlier_pods_fail(crate::guards::status(case, cluster), finding)
+    })?;
     let text = format!(
         "the old pods of {} are failing too in {cluster}, so the newest commit may not be the cause",
         finding.symptom.workload
@@ -104,7 +106,7 @@ fn healthy_at_first(case: &Case<'_>) -> Option<Doubt> {
 }
 
 /// A commit that changed the workload after it began to fail, and that is not known to fail too.
-fn possible_fix(case: &Case<'_>, states: &InputHistory<'_>) -> Option<Doubt> {
+pub(super) fn possible_fix(case: &Case<'_>, states: &InputHistory<'_>) -> Option<Doubt> {
     let troubles = troubles(case);
     let later = states.since_trouble(&troubles);
     // A trouble that is older than the base has outlasted the very files that a revert would restore.

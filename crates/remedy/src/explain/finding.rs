@@ -23,6 +23,7 @@ impl Outage {
         let accusation = self.accusation();
         let accusation =
             accusation.filter(|found| found.suspect.application == owner.key.application);
+        let applied = accusation.as_ref().and_then(|_| self.ran_before_fix());
         let restores = accusation.as_ref();
         let restores = restores.and_then(|found| found.suspect.restores.clone());
         let (workload, change, clues, objects) = match accusation {
@@ -59,7 +60,7 @@ impl Outage {
             trouble: Some(Trouble {
                 since: impact.since,
                 inputs: String::new(),
-                applied: owner.applied.clone(),
+                applied: applied.or_else(|| owner.applied.clone()),
             }),
             outside: String::new(),
             clues,

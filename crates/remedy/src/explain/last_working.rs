@@ -1,7 +1,8 @@
 //! Finds an unverified release that worked until a bad one replaced it. A return to the verified revision would undo both.
 
+use super::attempted_fix::do_earlier_pods_fail;
 use regraft_model::Finding;
-use regraft_model::finding::{AppliedInputs, TargetStatus, Template};
+use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::impact::{Impact, InEffect, ObjectChange};
 
 /// The revision to go back to for a finding, if it is not the verified one.
@@ -53,7 +54,7 @@ fn before_failing_pods(status: &TargetStatus, finding: &Finding) -> Option<Appli
         .traffic
         .service(workload)
         .and_then(|service| service.impact.as_ref());
-    let is_only_newest = finding.symptom.template == Template::Newest
+    let is_only_newest = !do_earlier_pods_fail(Some(status), finding)
         && impact.is_none_or(|impact| change.precedes(impact));
     let release = before(status, change, |_, effect| {
         change.at.millis_since(effect.until) > lasted_ms.max(0)

@@ -11,6 +11,7 @@
 
 mod accusation;
 mod assessment;
+mod attempted_fix;
 mod blame;
 pub(crate) mod bottleneck;
 mod diagnosis;

@@ -1,11 +1,12 @@
 //! The evidence for and against the commits that changed a failing workload itself.
 
 use super::Graph;
+use super::attempted_fix::do_earlier_pods_fail;
 use super::victims::{is_callee, outside};
 use crate::case::{Basis, Case};
 use crate::guards::{clusters, status};
 use regraft_model::config::PartialFailure;
-use regraft_model::finding::{Change, Template};
+use regraft_model::finding::Change;
 use regraft_model::{Cause, Clue, ClusterName, FailureClass, Finding, Observation, Ratio};
 use std::cell::LazyCell;
 
@@ -88,7 +89,8 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
         }
         (Change::Unknown, _) => clues.retain(|clue| clue.cause != Cause::Change),
     }
-    if finding.symptom.template == Template::AlsoOlder {
+    let mut failing_in = case.incident.targets.keys();
+    if failing_in.any(|cluster| do_earlier_pods_fail(status(case, cluster), finding)) {
         clues.push(Observation::OlderTemplateFails.about(Cause::Change));
     }
     // The health of a suspect says nothing of its callers.

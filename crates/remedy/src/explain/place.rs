@@ -3,6 +3,7 @@
 //! The graph is always incomplete. An edge raises a change, and a missing edge clears none.
 
 use super::Outage;
+use super::attempted_fix::was_replaced_after_onset;
 use super::graph::Graph;
 use super::odds::Odds;
 use regraft_model::Observation::{self, *};
@@ -311,10 +312,13 @@ impl<'a> Path<'a> {
         if impact.kind == ImpactKind::ErrorLines && self.graph.callers_succeed(&self.origin) {
             odds.add_about(NoRequestFails, &self.origin);
         }
+        let node = self.graph.nodes.get(&self.origin);
+        let are_older_pods_its_own = node
+            .is_some_and(|node| was_replaced_after_onset(node.status, change, self.outage.onset()));
         match (tie, impact.contrast) {
             (Tie::Pods, Contrast::NewPods) => odds.add(NewPods),
             (Tie::Pods, Contrast::NewPodsLater) => self.weaken(&mut odds, NewPodsLater),
-            (Tie::Pods, Contrast::OldPodsToo) => odds.add(OldPodsToo),
+            (Tie::Pods, Contrast::OldPodsToo) if !are_older_pods_its_own => odds.add(OldPodsToo),
             (_, Contrast::NewPods) => odds.add(OtherNewPods),
             _ => {}
         }

@@ -38,7 +38,7 @@ pub(super) struct RankedChange {
     pub(super) odds: Odds,
     /// The revision to go back to, if it is not the verified one.
     pub(super) restores: Option<AppliedInputs>,
-    /// A change of its service after the impact began.
+    /// The newest change of its service, if it came after the impact began.
     pub(super) later: Option<ObjectChange>,
 }
 
@@ -117,11 +117,12 @@ pub(super) fn rank<'a>(
     let fixes = found.iter().filter_map(|((name, service, ..), suspect)| {
         Some(((*name, service.clone()), suspect.later.clone()?))
     });
+    let mut fixes = Vec::from_iter(fixes);
+    fixes.sort_by_key(|(_, later)| later.at);
+    // The last entry for a service wins.
     let fixes = BTreeMap::from_iter(fixes);
     let with_fix = |((name, service, ..), suspect): ((_, _, _, _), RankedChange)| RankedChange {
-        later: suspect
-            .later
-            .or_else(|| fixes.get(&(name, service)).cloned()),
+        later: fixes.get(&(name, service)).cloned(),
         ..suspect
     };
     let mut ranked = Vec::from_iter(found.into_iter().map(with_fix));
@@ -311,7 +312,7 @@ pub(super) fn elapsed(from: Timestamp, to: Timestamp) -> Seconds {
 impl RankedChange {
     fn of(status: &TargetStatus, change: &ObjectChange, odds: Odds, outage: &Outage) -> Self {
         let mut changes = status.traffic.changes.iter();
-        let later = changes.find(|other| {
+        let later = changes.rfind(|other| {
             other.object == change.object
                 && !other.precedes(outage.onset())
                 && other.revision != change.revision
@@ -332,7 +333,8 @@ impl RankedChange {
     /// Takes in another change of the same service. A workload stands for the settings that changed with it.
     fn add(&mut self, other: Self) {
         self.changes.extend(other.changes);
-        self.later = self.later.take().or(other.later);
+        let later = self.later.take().into_iter().chain(other.later);
+        self.later = later.max_by_key(|change| change.at);
         let rank =
             |odds: &Odds, change: &ObjectChange| (odds.value(), !change.object.holds_settings());
         if rank(&other.odds, &other.change) > rank(&self.odds, &self.change) {

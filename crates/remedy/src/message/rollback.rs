@@ -9,7 +9,7 @@ use crate::account::{self, listed};
 use crate::case::{Basis, Case};
 use crate::explain::{blamed, diagnose};
 use crate::ladder::owed;
-use crate::revert::Revert;
+use crate::revert::{Revert, short_revisions};
 use crate::{bots, change_title, difference, hooks};
 use regraft_model::plan::Touch;
 use regraft_model::text::{counted, quoted};
@@ -228,6 +228,12 @@ fn describe_change(case: &Case<'_>, revert: &Revert<'_>, plan: &Plan) -> String 
     } else {
         format!("This commit restores {files} to {revision}.")
     }];
+    if !revert.kept_fixes.is_empty() {
+        sentences.push(format!(
+            "It keeps {}, which changed other fields after the failure began. That combination has never run, so regraft verifies it like any release.",
+            short_revisions(&revert.kept_fixes)
+        ));
+    }
     let others = revert
         .touched
         .iter()

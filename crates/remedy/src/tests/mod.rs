@@ -9,6 +9,7 @@ mod checker;
 mod decision;
 mod edits;
 mod guards;
+mod later_commits;
 mod messages;
 mod outcomes;
 mod partial;

@@ -43,6 +43,37 @@ impl Fleet {
 }
 
 #[test]
+fn a_later_release_holds_the_revert_back_until_it_is_seen_not_to_help() {
+    let mut fleet = shop().counted("api").rolled_out("api", [-20, -5, 10]);
+    for (revision, applied) in [("first fix", 30), ("second fix", 100)] {
+        fleet = fleet.changed("eu", "api", DEPLOYMENT.key("shop", "api"), applied);
+        let change = fleet
+            .status("eu", "api")
+            .traffic
+            .changes
+            .last_mut()
+            .unwrap();
+        change.revision = revision.into();
+        change.in_effect = Some(InEffect {
+            from: at(applied + 5),
+            until: at(applied + 400),
+            is_in_place: false,
+        });
+    }
+    // Rates compare the pods of a fix with those of the bad release.
+    fleet.service("eu", "api").impact.as_mut().unwrap().contrast = Contrast::OldPodsToo;
+    let outage = fleet.outage();
+    let pending = outage.pending_fix(at(574));
+    assert_eq!(pending.map(|fix| fix.0.as_str()), Some("second fix"));
+    assert_eq!(outage.pending_fix(at(575)), None);
+    fleet.check(&["api: revert api"]);
+    let trouble = outage.finding(fleet.status("eu", "api")).trouble.unwrap();
+    assert_eq!(trouble.applied.unwrap().revision.0, "api");
+    fleet.status("eu", "api").traffic.changes[2].in_effect = None;
+    fleet.check(&["api: propose api"]);
+}
+
+#[test]
 fn only_a_release_that_took_effect_at_the_onset_is_pushed_back() {
     for (times, expected) in [
         ([-20, -5, 10], "api: revert api"),
