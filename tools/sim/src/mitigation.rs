@@ -48,7 +48,8 @@ impl World {
     }
 
     /// A commit that came while the workloads had been failing for long, in every cluster of the incident, did not make
-    /// them fail. If it releases an image that fails by itself, it is no fix either, and goes back too (docs/adr/013).
+    /// them fail. If it releases an image that fails by itself, or changes the same field as a reverted commit from
+    /// before the failure, it may go back too (docs/adr/013).
     pub(crate) fn check_blame(&mut self, plan: &Plan) {
         let Some(incident) = self.raft.view.incidents.get(&plan.incident) else {
             return;
@@ -71,6 +72,12 @@ impl World {
         let Some(began) = since.and_then(|since| since.into_iter().max()) else {
             return;
         };
+        let suspects = plan.undoes().suspects.iter();
+        let fields_of_cause: BTreeSet<(String, &str)> = suspects
+            .filter_map(|revision| self.remote.store.get(revision))
+            .filter(|commit| commit.at <= began + PLAIN_MS)
+            .flat_map(|commit| self.changed_fields(commit))
+            .collect();
         let came_later = |revision: &&Revision| {
             let commit = self.remote.store.get(revision);
             commit.is_some_and(|it| {
@@ -78,6 +85,10 @@ impl World {
                     && self.is_new(it, began)
                     && self.is_undone(it, plan)
                     && !self.releases_broken_image(it)
+                    && !self
+                        .changed_fields(it)
+                        .iter()
+                        .any(|field| fields_of_cause.contains(field))
             })
         };
         if let Some(innocent) = plan.undoes().suspects.iter().find(came_later) {
@@ -88,6 +99,28 @@ impl World {
             );
             self.fail_promise(None, FIXES_STAY, message);
         }
+    }
+
+    /// The fields of pod templates that a commit changes, each with the name of its workload.
+    fn changed_fields(&self, commit: &StoredCommit) -> Vec<(String, &'static str)> {
+        let store = &self.remote.store;
+        let parent = commit.parent.as_ref().and_then(|parent| store.get(parent));
+        let mut fields = Vec::new();
+        for (path, blob) in commit.files.iter() {
+            let old = parent.and_then(|parent| store.content(parent.files.get(path)?));
+            let (Some(Content::Deployment(old)), Some(Content::Deployment(new))) =
+                (old, store.content(blob))
+            else {
+                continue;
+            };
+            if old.image != new.image {
+                fields.push((new.name.clone(), "image"));
+            }
+            if old.note != new.note {
+                fields.push((new.name.clone(), "note"));
+            }
+        }
+        fields
     }
 
     /// Whether a commit gives a workload a new image whose pods fail for ever.
