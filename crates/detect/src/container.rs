@@ -1,6 +1,7 @@
 //! How one container of a pod fails, if it does.
 
 use crate::CRASH_LOOP_GRACE;
+use crate::view::is_ready;
 use regraft_model::{FailureClass, Object, Seconds, Timestamp};
 use serde_json::Value;
 
@@ -117,6 +118,15 @@ impl<'a> ContainerStatus<'a> {
     pub(crate) fn ended_lately(&self, now: Timestamp) -> bool {
         let finished = self.last_end().and_then(|end| time(&end["finishedAt"]));
         finished.is_some_and(|at| now.millis_since(at) <= 2 * LONGEST_CRASHING_RUN.as_millis())
+    }
+
+    /// The last moment at which it was seen down: now, or its last end if it runs in a ready pod again.
+    pub(crate) fn last_down(&self, pod: &Object, now: Timestamp) -> Timestamp {
+        let finished = self.last_end().and_then(|end| time(&end["finishedAt"]));
+        match finished {
+            Some(finished) if self.is_running() && is_ready(pod) => finished.min(now),
+            _ => now,
+        }
     }
 
     /// Whether it ended again and again and has not outlived its last run since: kubelet shows the back-off only

@@ -6,12 +6,12 @@
 //!
 //! Guarantees: nothing is confirmed before it was seen for `confirm_for` on the same template, and never seen to end in
 //! between ([`CRASH_LOOP_GRACE`] is no end of a crash loop). The time without sight does not count. While the failing template
-//! is unknown, nothing is confirmed and no timer restarts. A clock that goes back only delays. A confirmed symptom stays
-//! confirmed while it holds.
+//! is unknown, nothing is confirmed and no timer restarts. A crash loop whose pods are ready again is confirmed only by its next
+//! crash. A clock that goes back only delays. A confirmed symptom stays confirmed while it holds.
 //!
 //! Assumptions: between `Ready` and `Lost` the caller's objects are complete (no news means no change).
 
-use crate::symptom::shows_past_crash;
+use crate::symptom::{last_crash, shows_past_crash};
 use crate::{CRASH_LOOP_GRACE, Release, WorkloadView};
 use regraft_model::sight::SeenFailure;
 use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp};
@@ -81,7 +81,14 @@ impl Dwell {
             self.entries
                 .remove(&(workload.clone(), FailureClass::CrashLoopBackOff));
         }
-        self.observe(&workload, release.symptoms(now), now, confirm_for)
+        let crashed_at = last_crash(&release.view, now).unwrap_or(now);
+        self.record(
+            &workload,
+            release.symptoms(now),
+            crashed_at,
+            now,
+            confirm_for,
+        )
     }
 
     /// Records the complete list of a workload's current symptoms.
@@ -92,22 +99,39 @@ impl Dwell {
         now: Timestamp,
         confirm_for: Seconds,
     ) -> Vec<Held> {
+        self.record(workload, symptoms, now, now, confirm_for)
+    }
+
+    /// `crashed_at` is the last moment at which a container of a crash loop was seen down.
+    fn record(
+        &mut self,
+        workload: &ObjectKey,
+        symptoms: Vec<Symptom>,
+        crashed_at: Timestamp,
+        now: Timestamp,
+        confirm_for: Seconds,
+    ) -> Vec<Held> {
         let seen: Vec<_> = symptoms.iter().map(|symptom| symptom.class).collect();
         self.entries.retain(|(key, class), entry| {
             key != workload || seen.contains(class) || entry.miss(now)
         });
         for symptom in symptoms {
             let key = (workload.clone(), symptom.class);
+            let failed_at = if symptom.class == FailureClass::CrashLoopBackOff {
+                crashed_at
+            } else {
+                now
+            };
             match self.entries.get_mut(&key) {
                 Some(entry) if entry.continues(&symptom, now) => {
-                    entry.see(symptom, now, confirm_for);
+                    entry.see(symptom, failed_at, now, confirm_for);
                 }
                 _ => {
                     let mut entry = Entry::new(&symptom, now);
                     if let Some(earlier) = self.take_resumed(&symptom, now) {
                         entry.since = Timestamp(now.0 - earlier.seen_for.as_millis());
                     }
-                    entry.see(symptom, now, confirm_for);
+                    entry.see(symptom, failed_at, now, confirm_for);
                     self.entries.insert(key, entry);
                 }
             }
@@ -218,17 +242,23 @@ impl Entry {
                 .is_none_or(|missing| now < missing.plus(CRASH_LOOP_GRACE))
     }
 
-    fn see(&mut self, symptom: Symptom, now: Timestamp, confirm_for: Seconds) {
+    fn see(
+        &mut self,
+        symptom: Symptom,
+        failed_at: Timestamp,
+        now: Timestamp,
+        confirm_for: Seconds,
+    ) {
         if symptom.newest_template.is_some() {
             self.template.clone_from(&symptom.newest_template);
         }
         self.symptom = symptom;
         self.last_seen = now;
         self.missing_since = None;
-        self.judge(now, confirm_for);
+        self.judge(failed_at, now, confirm_for);
     }
 
-    fn judge(&mut self, now: Timestamp, confirm_for: Seconds) {
+    fn judge(&mut self, failed_at: Timestamp, now: Timestamp, confirm_for: Seconds) {
         let needed = match self.symptom.class {
             // Its controller waited long enough already.
             FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
@@ -239,8 +269,11 @@ impl Entry {
             return;
         }
         if self.confirmation != Confirmation::Confirmed {
-            self.confirmation = if now >= at {
+            self.confirmation = if failed_at >= at {
                 Confirmation::Confirmed
+            } else if now >= at {
+                // The time has passed while its pods were ready. Either they crash again, or the symptom ends.
+                Confirmation::Pending(now.plus(CRASH_LOOP_GRACE))
             } else {
                 Confirmation::Pending(at)
             };

@@ -70,6 +70,17 @@ pub(crate) fn shows_past_crash(view: &WorkloadView<'_>) -> bool {
     })
 }
 
+/// The last moment at which a container of a crash loop was seen down; none without one. Pods that are being replaced do not count.
+pub(crate) fn last_crash(view: &WorkloadView<'_>, now: Timestamp) -> Option<Timestamp> {
+    let older_count = !view.replaces_older_pods();
+    let by_class = failing_containers(view, now);
+    let crashing = by_class.get(&FailureClass::CrashLoopBackOff)?.iter();
+    crashing
+        .filter(|failing| older_count || failing.age == Age::Newest)
+        .map(|failing| failing.container.last_down(failing.pod, now))
+        .max()
+}
+
 /// The lack of ready pods, if no container shows a failure.
 fn unready(view: &WorkloadView<'_>, now: Timestamp) -> Option<Symptom> {
     let mut pods = lost_readiness(view);

@@ -1,4 +1,4 @@
-use super::world::{NOON, World, at, replica_set, waiting};
+use super::world::{NOON, World, at, pod, replica_set, terminated, waiting};
 use crate::symptom::symptoms;
 use crate::{CRASH_LOOP_GRACE, Confirmation, Dwell};
 use proptest::prelude::*;
@@ -216,7 +216,7 @@ fn another_template_is_another_failure() {
     world
         .replica_sets
         .push(replica_set("web-3", 3, "shop/web:3"));
-    world.pods[1] = super::world::pod("web-3-a", "web-3", waiting("CrashLoopBackOff", ""), false);
+    world.pods[1] = pod("web-3-a", "web-3", waiting("CrashLoopBackOff", ""), false);
     let held = dwell.observe_view(&world.view(), at(131), CONFIRM);
     assert_eq!(
         (held[0].since, held[0].confirmation),
@@ -279,6 +279,51 @@ fn a_pod_that_runs_between_crashes_is_one_crash_loop() {
         assert_eq!(symptoms(&world.view(), at(second)).is_empty(), phase >= 10);
     }
     assert_eq!(confirmed_at, Some(120));
+}
+
+/// The first second in which a crash loop is confirmed. Each run is ready, and lasts from one second until another.
+fn confirmed_at(runs: &[(i64, i64)], confirm_for: Seconds) -> Option<i64> {
+    let mut dwell = Dwell::default();
+    (0..200).find(|&second| {
+        let ended: Vec<_> = runs.iter().filter(|(_, end)| *end <= second).collect();
+        let running = runs
+            .iter()
+            .find(|(start, end)| (*start..*end).contains(&second));
+        let state = match running {
+            Some((start, _)) => json!({"running": {"startedAt": at(*start).to_rfc3339()}}),
+            None => waiting("CrashLoopBackOff", "back-off"),
+        };
+        let mut world = World::rollout();
+        world
+            .pods
+            .push(pod("web-2-a", "web-2", state, running.is_some()));
+        let started = runs.iter().filter(|(start, _)| *start <= second).count();
+        world.container()["restartCount"] = json!(started - 1);
+        if let Some((start, end)) = ended.last() {
+            world.container()["lastState"] = terminated(1, *start, *end);
+        }
+        let held = dwell.observe_view(&world.view(), at(second), confirm_for);
+        assert!(dwell.next_deadline().is_none_or(|next| next > at(second)));
+        held.iter()
+            .any(|held| held.confirmation == Confirmation::Confirmed)
+    })
+}
+
+#[test]
+fn a_crash_loop_whose_pods_stay_ready_is_not_confirmed_by_a_short_wait() {
+    // It counts as crashing from second 14 until it has outlived its last run, in second 46.
+    let runs = [(0, 2), (2, 14), (24, 1000)];
+    for confirm_for in [15, 20, 30] {
+        assert_eq!(confirmed_at(&runs, Seconds(confirm_for)), None);
+    }
+    assert_eq!(confirmed_at(&runs, Seconds(5)), Some(19));
+}
+
+#[test]
+fn a_crash_loop_that_is_ready_when_its_time_has_passed_is_confirmed_by_its_next_crash() {
+    let runs = [(0, 2), (2, 14), (24, 36), (56, 68)];
+    assert_eq!(confirmed_at(&runs, Seconds(15)), Some(36));
+    assert_eq!(confirmed_at(&runs, Seconds(30)), Some(44));
 }
 
 fn class() -> impl Strategy<Value = FailureClass> {

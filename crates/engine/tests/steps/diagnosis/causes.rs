@@ -168,17 +168,25 @@ fn a_missing_secret_and_liveness_kills_need_no_progress_deadline() {
 
     // The program ends without an error on SIGTERM, and runs again at once.
     let mut world = released();
-    let (mut killed, now) = (ready(), world.time());
-    killed["restartCount"] = json!(2);
-    killed["state"]["running"]["startedAt"] = json!(now);
-    killed["lastState"] = json!({"terminated": {"exitCode": 0, "reason": "Completed", "startedAt": now, "finishedAt": now}});
+    let killed = |restarts: u32, now: String| {
+        let mut killed = ready();
+        killed["restartCount"] = json!(restarts);
+        killed["state"]["running"]["startedAt"] = json!(now);
+        killed["lastState"] = json!({"terminated": {"exitCode": 0, "reason": "Completed", "startedAt": now, "finishedAt": now}});
+        killed
+    };
     let pod = format!("{}-n1", world.set("web"));
     world.warn(
         &pod,
         "Unhealthy",
         "Liveness probe failed: HTTP probe failed with statuscode: 503",
     );
-    world.pod("web", "n1", killed);
+    let first = killed(2, world.time());
+    world.pod("web", "n1", first);
+    world.wait(7);
+    assert!(world.incidents().is_empty(), "its pods are ready again");
+    let second = killed(3, world.time());
+    world.pod("web", "n1", second);
     check_rolled_back(&mut world, "web");
 }
 
