@@ -192,6 +192,8 @@ impl Sums {
             Count::Failed | Count::Refused | Count::Blocked => &mut self.failed,
             Count::Rejected | Count::Redirected | Count::Unrouted => &mut self.turned_away,
             Count::Waiting => &mut self.waiting,
+            // The services behind the proxy have counted them.
+            Count::Passed => return,
         } += value;
     }
 

@@ -167,6 +167,8 @@ words! {
         Unrouted => "unrouted",
         /// The other errors that a proxy answers by itself.
         Blocked => "blocked",
+        /// The successes and redirects of all services behind a proxy, in any namespace.
+        Passed => "passed",
         /// The length of a queue.
         Waiting => "waiting",
     }

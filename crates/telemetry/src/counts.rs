@@ -28,6 +28,8 @@ const MAX_NAMESPACES_BYTES: usize = 192;
 const MAX_ATTEMPTS: usize = 8;
 /// The 4xx that a crawler seldom gets, unlike 404 and 410. A proxy gives 499 if its client stops waiting.
 const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5][0-9]|499";
+/// Successes and redirects, as a code or a class.
+const PASSED: &str = "[23](..)?";
 /// RQ reports the jobs of each status under one name.
 const WAITING: &str = r#"status!~"started|finished|failed|deferred|scheduled|canceled|stopped","#;
 
@@ -320,7 +322,7 @@ fn queues(scope: &Scope<'_>) -> Vec<String> {
         .collect()
 }
 
-/// The errors that a proxy answers by itself. Each of its scrapes gives a value.
+/// The errors that a proxy answers by itself, and the successes that it passes on. Each of its scrapes gives a value.
 fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
     let OwnAnswers {
         heartbeat,
@@ -345,6 +347,26 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
             .routed
             .map(|name| format!("-{} and on(namespace,pod) {scrapes}", errors(name, ""))),
     );
+    // ingress-nginx has series for each path, so the successes of a whole cluster are too many to read.
+    if proxy.routed.is_some() {
+        let successes = format!(
+            "{}{{{labels}{gateways}{status}=~\"{PASSED}\"}}",
+            proxy.requests
+        );
+        parts.push(increase(&successes, *window));
+    }
+    // A whole class of 4xx counts as refusals only without the 404s for unknown hosts and paths.
+    let refused_class = match proxy.no_route {
+        Some(name) if scope.has(name) => {
+            let missed = increase(&format!("{name}{{{labels}{gateways}}}"), *window);
+            parts.push(label_replace(&missed, status, "404", status, ".*"));
+            let negative = format!("-{missed}");
+            parts.push(label_replace(&negative, status, "400", status, ".*"));
+            "|4"
+        }
+        Some(_) => "",
+        None => "|4xx",
+    };
     parts.push(scrapes);
     let all = label_replace(
         &parts.join(" or "),
@@ -358,8 +380,9 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
         OUTCOME,
         Count::Blocked.as_str(),
         status,
-        &format!("{REFUSED}|5(..)?"),
+        &format!("{REFUSED}{refused_class}|5(..)?"),
     );
+    let all = label_replace(&all, OUTCOME, Count::Passed.as_str(), status, PASSED);
     let by = format!("namespace,pod,{OUTCOME}");
     of_exporter(&format!("max by({by})(sum by({by},job)({all}))"), "sum")
 }

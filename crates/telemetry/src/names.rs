@@ -103,6 +103,7 @@ fn pattern() -> String {
             .iter()
             .flat_map(|proxy| [proxy.heartbeat, proxy.requests]),
     );
+    stems.extend(PROXIES.iter().filter_map(|proxy| proxy.no_route));
     stems.extend(CHECK_METRICS);
     stems.extend(LIMITS.map(|(name, _)| name));
     stems.extend(IO_SOURCES.iter().flat_map(|source| source.counters));

@@ -336,14 +336,18 @@ pub(crate) struct OwnAnswers {
     pub(crate) status: &'static str,
     /// The counter of its services' answers, if the first one has those too.
     pub(crate) routed: Option<&'static str>,
+    /// The counter of the requests without a route, if the status is only a class, and that class includes them.
+    pub(crate) no_route: Option<&'static str>,
 }
 
 pub(crate) const NGINX_HEARTBEAT: &str = "nginx_ingress_controller_build_info";
 pub(crate) const NGINX_REQUESTS: &str = "nginx_ingress_controller_requests";
 /// The listeners of Envoy Gateway and of Contour.
 const ENVOY_LISTENERS: &str = r#"envoy_http_conn_manager_prefix=~"https?-[0-9]+|ingress_https?","#;
+/// The frontends of the two ingress controllers for HAProxy.
+const HAPROXY_FRONTENDS: &str = r#"proxy=~"(_front_)?https?","#;
 
-pub(crate) const PROXIES: [OwnAnswers; 3] = [
+pub(crate) const PROXIES: [OwnAnswers; 4] = [
     OwnAnswers {
         heartbeat: "traefik_config_reloads_total",
         gateways: "",
@@ -351,6 +355,7 @@ pub(crate) const PROXIES: [OwnAnswers; 3] = [
         only: &[""],
         status: "code",
         routed: Some("traefik_service_requests_total"),
+        no_route: None,
     },
     OwnAnswers {
         heartbeat: NGINX_HEARTBEAT,
@@ -364,6 +369,7 @@ pub(crate) const PROXIES: [OwnAnswers; 3] = [
         ],
         status: "status",
         routed: None,
+        no_route: None,
     },
     OwnAnswers {
         heartbeat: "envoy_http_downstream_rq_total",
@@ -372,6 +378,17 @@ pub(crate) const PROXIES: [OwnAnswers; 3] = [
         only: &[ENVOY_LISTENERS],
         status: "envoy_response_code_class",
         routed: Some("envoy_cluster_upstream_rq_xx"),
+        no_route: Some("envoy_http_no_route"),
+    },
+    // A request without a route goes to a default backend, which counts its 404.
+    OwnAnswers {
+        heartbeat: "haproxy_frontend_http_requests_total",
+        gateways: HAPROXY_FRONTENDS,
+        requests: "haproxy_frontend_http_responses_total",
+        only: &[HAPROXY_FRONTENDS],
+        status: "code",
+        routed: Some("haproxy_backend_http_responses_total"),
+        no_route: None,
     },
 ];
 

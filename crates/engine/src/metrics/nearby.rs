@@ -40,6 +40,7 @@ impl Nearby {
                     change.restarted_at(),
                     change.object.is_route() || change.object.may_be_part_of_route(),
                     change.object.namespace.clone(),
+                    proxies.contains(&change.object.qualified_name()),
                 )
             });
             changes.extend(

@@ -528,6 +528,12 @@ celery_queue_length | namespace=shop,pod=exporter-1-a | 1
 celery_queue_length | namespace=shop,pod=exporter-1-a,queue=mail | 1
 nginx_ingress_controller_build_info | namespace=edge,pod=nginx-1-a | 0
 nginx_ingress_controller_requests | namespace=edge,pod=nginx-1-a,status=404 | 2
+envoy_http_no_route | namespace=edge,pod=envoy-1-a,envoy_http_conn_manager_prefix=http-10080 | 0.5
+haproxy_frontend_http_requests_total | namespace=edge,pod=haproxy-1-a,proxy=https | 7
+haproxy_frontend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=https,code=2xx | 4
+haproxy_frontend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=https,code=4xx | 3
+haproxy_backend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=_error404,code=4xx | 2
+traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=200 | 5
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=404 | 1
 traefik_config_reloads_total | namespace=edge,pod=traefik-1-a | 0
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=429 | 3
@@ -552,9 +558,10 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
         one.values.reverse();
     }
     insta::assert_snapshot!(lines(&series, |counted| (String::new(), counted.count.to_string())), @r"
-    edge envoy-1: unrouted 120.00
+    edge envoy-1: blocked 90.00, unrouted 30.00
+    edge haproxy-1: blocked 60.00, passed 240.00
     edge nginx-1: unrouted 180.00
-    edge traefik-1: blocked 180.00, unrouted 60.00
+    edge traefik-1: blocked 180.00, passed 300.00, unrouted 60.00
     shop broker-1: waiting 960.00
     shop exporter-1: waiting 960.00
     shop rq-1: waiting 480.00

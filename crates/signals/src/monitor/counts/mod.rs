@@ -10,6 +10,7 @@
 
 mod compare;
 mod points;
+mod proxy;
 #[cfg(test)]
 mod tests;
 
@@ -98,6 +99,8 @@ struct Track {
     /// The end of the newest reading. Nothing was scraped between the last point and then.
     read_until: Timestamp,
     impact: Option<Impact>,
+    /// The impact of its proxy's own answers on all services together. Only the busiest one reports it.
+    proxy_impact: Option<Impact>,
     /// The known proxies that have passed its requests on. They stay, because a proxy drops the series of a broken route.
     proxies: BTreeSet<String>,
 }
@@ -160,6 +163,7 @@ impl Counters {
                 track.judge(view, context, &proxies);
             }
         }
+        self.judge_proxies(counts, workloads);
     }
 
     /// The known proxies, as `namespace/name`.
@@ -238,7 +242,7 @@ impl Counters {
             };
             if !is_within(patience) {
                 // Nothing shows its end, so it holds verification back, and asks for no repair.
-                let stale = track.impact.clone().filter(|_| is_within(STALE_FOR));
+                let stale = track.impacts().filter(|_| is_within(STALE_FOR));
                 report.impacts.extend(stale.map(|impact| Impact {
                     stage: ImpactStage::Ending,
                     ..impact
@@ -252,7 +256,7 @@ impl Counters {
                     .watched
                     .extend([ImpactKind::Errors, ImpactKind::LostTraffic]);
             }
-            report.impacts.extend(track.impact.clone());
+            report.impacts.extend(track.impacts());
         }
         report
     }
@@ -265,7 +269,7 @@ fn without_hash(controller: &str) -> &str {
 impl View {
     fn of(series: &Series<Counted>) -> Option<Self> {
         match series.metric.count {
-            Count::Unrouted | Count::Blocked => None,
+            Count::Unrouted | Count::Blocked | Count::Passed => None,
             Count::Waiting => Some(Self::Queue),
             _ if series.service().is_some() => Some(Self::Proxy),
             _ => Some(Self::Pods),
@@ -274,6 +278,10 @@ impl View {
 }
 
 impl Track {
+    fn impacts(&self) -> impl Iterator<Item = Impact> {
+        self.impact.iter().chain(&self.proxy_impact).cloned()
+    }
+
     /// The proxies in front of its workload; all known ones, until a series names one of them.
     fn learn_proxies(
         &mut self,
@@ -302,7 +310,7 @@ impl Track {
             }
         }
         self.read_until = counts.until;
-        let keep = if self.impact.is_some() {
+        let keep = if self.impact.is_some() || self.proxy_impact.is_some() {
             KEEP_WITH_IMPACT
         } else {
             KEEP
@@ -343,10 +351,7 @@ impl Track {
                 Vec::from_iter(compare::backlog(&self.points, may_be_full))
             }
             View::Pods | View::Proxy => {
-                let dated = |decline| match context.restart_at(&decline) {
-                    Some(restart) => compare::without_restart(&self.points, decline, &restart),
-                    None => decline,
-                };
+                let dated = |decline| context.without_restart(&self.points, decline);
                 let own = context
                     .reroutings()
                     .filter(|change| change.object.namespace == context.namespace);
@@ -371,7 +376,8 @@ impl Track {
         }
         let user_share = compare::user_share(&self.points, context.probes);
         let impacts = declines.iter().filter_map(|decline| {
-            let mut impact = context.impact_of(decline, user_share, self.impact.as_ref())?;
+            let (known, nats) = (self.impact.as_ref(), context.nats_for_unrouted());
+            let mut impact = context.impact_of(decline, user_share, known, nats)?;
             impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
             impact.proxies.clone_from(proxies);
             Some(impact)
@@ -432,6 +438,13 @@ impl CountContext<'_> {
             .fold(PROVEN, f64::min)
     }
 
+    fn without_restart(&self, points: &[Point], decline: Decline) -> Decline {
+        match self.restart_at(&decline) {
+            Some(restart) => compare::without_restart(points, decline, &restart),
+            None => decline,
+        }
+    }
+
     /// The time around an onset in which a release had stopped its old pods, and had no new ones yet.
     fn restart_at(&self, decline: &Decline) -> Option<Range<Timestamp>> {
         let mut restarts = self.releases.iter().filter_map(|release| {
@@ -466,6 +479,7 @@ impl CountContext<'_> {
         decline: &Decline,
         user_share: f64,
         known: Option<&Impact>,
+        nats_for_unrouted: f64,
     ) -> Option<Impact> {
         let kind = match decline.shape {
             Shape::Failures | Shape::Rejections { .. } => ImpactKind::Errors,
@@ -521,7 +535,7 @@ impl CountContext<'_> {
             }
             Shape::Rejections { nats, .. } => {
                 let needed = if decline.is_unrouted && !was_confirmed {
-                    self.nats_for_unrouted()
+                    nats_for_unrouted
                 } else if is_watched {
                     REFUTED
                 } else {

@@ -27,6 +27,8 @@ pub(super) struct Point {
     pub(super) unrouted: f32,
     /// Those of the rejected and unrouted ones that a crawler seldom gets.
     pub(super) refused: f32,
+    /// The successes of all services behind its proxies.
+    pub(super) passed: f32,
     pub(super) waiting: f32,
     /// Those of the successes and redirects that may be probes.
     pub(super) doubtful: Doubtful,
@@ -80,6 +82,7 @@ impl Point {
             Count::Redirected => &mut self.redirected,
             Count::Failed => &mut self.failed,
             Count::Unrouted | Count::Blocked => &mut self.unrouted,
+            Count::Passed => &mut self.passed,
             Count::Waiting => &mut self.waiting,
         } += value;
     }
@@ -111,6 +114,15 @@ impl Point {
                 waiting,
                 ..Self::default()
             },
+        }
+    }
+
+    /// The same scrape as the proxy saw it, with the successes of all its services.
+    pub(super) fn at_proxy(&self) -> Self {
+        Self {
+            succeeded: self.passed,
+            redirected: 0.0,
+            ..*self
         }
     }
 

@@ -60,6 +60,7 @@ fn confirmed_behind<const N: usize>(
             Count::Redirected,
             Count::Unrouted,
             Count::Blocked,
+            Count::Passed,
         ]
         .into_iter()
         .take(N)
@@ -76,7 +77,7 @@ fn confirmed_behind<const N: usize>(
             )];
             let (controller, proxy) = match count {
                 Count::Unrouted => ("public-5d4f9bc7d8", ""),
-                Count::Blocked => ("internal-5d4f9bc7d8", ""),
+                Count::Blocked | Count::Passed => ("internal-5d4f9bc7d8", ""),
                 _ => ("service/web", proxy),
             };
             Series {
@@ -460,6 +461,85 @@ fn probes_do_not_dilute_the_refusals_of_users() {
                 namespace: "shop",
                 confirm_for: Seconds(120),
                 releases: &releases,
+                is_failing: false,
+                blamed: None,
+                shares_address: false,
+                probes: ExpectedProbes::default(),
+            };
+            counters.take(&counts, &[(&key, context)].into());
+        }
+        let report = counters.impact(&key, at(300), Seconds(60));
+        assert_eq!(!report.impacts.is_empty(), is_found, "{report:?}");
+    }
+}
+
+/// The confirmed impacts on a service with a third of its proxy's requests. `after` has the proxy's successes and its own
+/// refusals, from a change of `changed` on.
+fn after_proxy_change(changed: &str, after: (f64, f64)) -> Vec<Impact> {
+    let rates =
+        |(passed, blocked): (f64, f64)| [passed / 3.0, 0.0, 0.0, 0.0, 0.0, 0.0, blocked, passed];
+    let mut change = release();
+    change[0].change.object.name = changed.to_owned();
+    let rates = from(12, rates((30.0, 0.0)), rates(after));
+    let found = (0..SEEDS)
+        .filter_map(|seed| confirmed_behind("shop/internal-5d4f9bc7d8", seed, &change, &rates));
+    found.map(|(_, impact)| impact).collect()
+}
+
+#[test]
+fn a_changed_proxy_that_rejects_a_small_share_of_all_requests_is_an_impact() {
+    let impacts = after_proxy_change("internal", (26.4, 3.6));
+    assert_eq!(impacts.len(), 20);
+    for impact in impacts {
+        assert!(
+            impact.has_dated_errors() && impact.is_unrouted,
+            "{impact:?}"
+        );
+        assert!((0.09..0.15).contains(&f64::from(impact.size)), "{impact:?}");
+    }
+    assert_eq!(after_proxy_change("other", (26.4, 3.6)), []);
+}
+
+#[test]
+fn refusals_on_top_of_the_successes_of_a_changed_proxy_prove_nothing() {
+    let impacts = after_proxy_change("internal", (30.0, 3.6));
+    assert!(impacts.iter().all(|impact| impact.is_uncertain));
+    assert_eq!(after_proxy_change("internal", (30.0, 15.0)), []);
+}
+
+#[test]
+fn a_crawler_that_comes_with_a_change_of_the_proxy_is_no_impact() {
+    let mut change = release();
+    change[0].change.object.name = "public".to_owned();
+    let key = DEPLOYMENT.key("shop", "web");
+    for (passed, is_found) in [(450.0, false), (330.0, true)] {
+        let mut counters = Counters::default();
+        for now_s in (-RELEASE_S..300).step_by(15) {
+            let series = |controller: &str, count, value| Series {
+                namespace: "shop".into(),
+                controller: controller.into(),
+                metric: Counted {
+                    proxy: "shop/public-5d4f9bc7d8".into(),
+                    ..of_users(count)
+                },
+                values: vec![(at(now_s), value)],
+            };
+            let (passed, unrouted) = from(15, (450.0, 0.0), (passed, 120.0))(now_s);
+            let counts = Counts {
+                namespaces: ["shop".to_owned()].into(),
+                after: at(now_s - 15),
+                until: at(now_s),
+                step: Seconds(5),
+                series: vec![
+                    series("service/web", Count::Succeeded, passed / 3.0),
+                    series("public-5d4f9bc7d8", Count::Passed, passed),
+                    series("public-5d4f9bc7d8", Count::Unrouted, unrouted),
+                ],
+            };
+            let context = CountContext {
+                namespace: "shop",
+                confirm_for: Seconds(120),
+                releases: &change,
                 is_failing: false,
                 blamed: None,
                 shares_address: false,
