@@ -67,7 +67,10 @@ impl Screen {
         for series in counts {
             let name =
                 split_hash(&series.controller).map_or(series.controller.as_str(), |(name, _)| name);
-            if matches!(series.metric.count, Count::Unrouted | Count::Blocked) {
+            if matches!(
+                series.metric.count,
+                Count::Unrouted | Count::Blocked | Count::Unserved
+            ) {
                 self.proxies.insert(format!("{}/{name}", series.namespace));
             }
             let key = (series.namespace.clone(), name.to_owned());
@@ -189,7 +192,11 @@ impl Sums {
     fn add(&mut self, count: Count, value: f64) {
         *match count {
             Count::Succeeded => &mut self.succeeded,
-            Count::Failed | Count::Refused | Count::Blocked => &mut self.failed,
+            Count::Failed
+            | Count::Refused
+            | Count::Abandoned
+            | Count::Blocked
+            | Count::Unserved => &mut self.failed,
             Count::Rejected | Count::Redirected | Count::Unrouted => &mut self.turned_away,
             Count::Waiting => &mut self.waiting,
             // The services behind the proxy have counted them.

@@ -159,14 +159,18 @@ words! {
         Rejected => "rejected",
         /// Those that deny it something that exists, as with 401, 413 or 429.
         Refused => "refused",
+        /// Those for which the client stopped waiting. A query appends the status to the word for refusals.
+        Abandoned => "refused499",
         /// Those that send it elsewhere, perhaps to a login page.
         Redirected => "redirected",
         /// Those with a failure of the server.
         Failed => "failed",
         /// The requests for which a proxy has no route. They name no service.
         Unrouted => "unrouted",
-        /// The other errors that a proxy answers by itself.
+        /// The other 4xx that a proxy answers by itself.
         Blocked => "blocked",
+        /// A proxy's own 5xx and 499: no service answered.
+        Unserved => "unserved",
         /// The successes and redirects of all services behind a proxy, in any namespace.
         Passed => "passed",
         /// The length of a queue.

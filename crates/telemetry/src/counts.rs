@@ -27,7 +27,9 @@ const MAX_NAMESPACES_BYTES: usize = 192;
 /// Most requests for one query until the same replica answers. With two, all of them miss it once in 256 times.
 const MAX_ATTEMPTS: usize = 8;
 /// The 4xx that a crawler seldom gets, unlike 404 and 410. A proxy gives 499 if its client stops waiting.
-const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5][0-9]|499";
+const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5].|(499)";
+/// The outcome of [`REFUSED`]. Its group turns a 499 into [`Count::Abandoned`], because a query has no room for another step.
+const REFUSED_OUTCOME: &str = "refused$1";
 /// Successes and redirects, as a code or a class.
 const PASSED: &str = "[23](..)?";
 /// RQ reports the jobs of each status under one name.
@@ -252,17 +254,17 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
     let classify = |mut counts: String| {
         for (label, statuses) in family.source.outcomes {
             let sorts = [
-                (Count::Succeeded, Some(statuses.served)),
-                (Count::Rejected, statuses.rejected),
-                (Count::Refused, Some(REFUSED)),
-                (Count::Redirected, statuses.redirected),
-                (Count::Failed, Some(statuses.failed)),
+                (Count::Succeeded.as_str(), Some(statuses.served)),
+                (Count::Rejected.as_str(), statuses.rejected),
+                (REFUSED_OUTCOME, Some(REFUSED)),
+                (Count::Redirected.as_str(), statuses.redirected),
+                (Count::Failed.as_str(), Some(statuses.failed)),
             ];
             for (count, pattern) in sorts
                 .into_iter()
                 .filter_map(|(count, pattern)| Some((count, pattern?)))
             {
-                counts = label_replace(&counts, OUTCOME, count.as_str(), label, pattern);
+                counts = label_replace(&counts, OUTCOME, count, label, pattern);
             }
         }
         if is_ingress {
@@ -380,7 +382,14 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
         OUTCOME,
         Count::Blocked.as_str(),
         status,
-        &format!("{REFUSED}{refused_class}|5(..)?"),
+        &format!("{REFUSED}{refused_class}"),
+    );
+    let all = label_replace(
+        &all,
+        OUTCOME,
+        Count::Unserved.as_str(),
+        status,
+        "499|5(..)?",
     );
     let all = label_replace(&all, OUTCOME, Count::Passed.as_str(), status, PASSED);
     let by = format!("namespace,pod,{OUTCOME}");

@@ -534,6 +534,8 @@ haproxy_frontend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=htt
 haproxy_frontend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=https,code=4xx | 3
 haproxy_backend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=_error404,code=4xx | 2
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=200 | 5
+traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=503 | 2
+http_requests_total | namespace=shop,pod=web-1-a,code=499 | 3
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=404 | 1
 traefik_config_reloads_total | namespace=edge,pod=traefik-1-a | 0
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=429 | 3
@@ -561,13 +563,13 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
     edge envoy-1: blocked 90.00, unrouted 30.00
     edge haproxy-1: blocked 60.00, passed 240.00
     edge nginx-1: unrouted 180.00
-    edge traefik-1: blocked 180.00, passed 300.00, unrouted 60.00
+    edge traefik-1: blocked 180.00, passed 300.00, unrouted 60.00, unserved 120.00
     shop broker-1: waiting 960.00
     shop exporter-1: waiting 960.00
     shop rq-1: waiting 480.00
     shop service/cart: redirected 120.00, rejected 60.00
     shop service/web: refused 60.00
-    shop web-1: failed 24.00, refused 60.00, succeeded 120.00
+    shop web-1: failed 24.00, refused 60.00, refused499 180.00, succeeded 120.00
     ");
     let proxy_of = |name: &str| {
         let found = series.iter().find(|one| one.controller == name);

@@ -113,9 +113,9 @@ pub(super) fn answers(points: &[Point], rerouted: &[Timestamp]) -> Vec<Decline> 
             // Some of the bad answers are meant for others, so only the successes give the size.
             let (now, usual) = (rise.now().good_rate(), rise.before().good_rate());
             decline.share = decline.share.min(1.0 - now / usual);
-            decline.evidence = format!(
-                "requests are being rejected: {now:.1} a second succeed, usually {usual:.1}"
-            );
+            let verb = rise.verb();
+            decline.evidence =
+                format!("requests {verb}: {now:.1} a second succeed, usually {usual:.1}");
             decline.is_doubtful = true;
         }
         Some(decline)
@@ -404,6 +404,15 @@ impl<'a> Rise<'a> {
         now.bad / now.seconds - before.bad / before.seconds
     }
 
+    /// What happens to most of the added requests, for people.
+    fn verb(&self) -> &'static str {
+        if 2.0 * self.added(|point| point.failed + point.unanswered) >= self.added(self.bad) {
+            "fail"
+        } else {
+            "are rejected"
+        }
+    }
+
     fn has_rejections(&self) -> bool {
         let all = self.added(self.bad);
         all - self.added(|point| point.failed) > 0.1 * all.abs()
@@ -505,7 +514,7 @@ impl<'a> Rise<'a> {
         let verb = if matches!(shape, Shape::Failures) {
             "fail"
         } else {
-            "are rejected"
+            self.verb()
         };
         Decline {
             shape,

@@ -269,7 +269,7 @@ fn without_hash(controller: &str) -> &str {
 impl View {
     fn of(series: &Series<Counted>) -> Option<Self> {
         match series.metric.count {
-            Count::Unrouted | Count::Blocked | Count::Passed => None,
+            Count::Unrouted | Count::Blocked | Count::Unserved | Count::Passed => None,
             Count::Waiting => Some(Self::Queue),
             _ if series.service().is_some() => Some(Self::Proxy),
             _ => Some(Self::Pods),

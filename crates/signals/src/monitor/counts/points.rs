@@ -27,6 +27,8 @@ pub(super) struct Point {
     pub(super) unrouted: f32,
     /// Those of the rejected and unrouted ones that a crawler seldom gets.
     pub(super) refused: f32,
+    /// Those of the refused ones that were not rejected at all: the client gave up, or no service answered the proxy.
+    pub(super) unanswered: f32,
     /// The successes of all services behind its proxies.
     pub(super) passed: f32,
     pub(super) waiting: f32,
@@ -67,7 +69,11 @@ impl Point {
 
     pub(super) fn add(&mut self, counted: &Counted, value: f64) {
         let (count, value) = (counted.count, value.max(0.0) as f32);
-        if matches!(count, Count::Refused | Count::Blocked) {
+        let is_unanswered = matches!(count, Count::Abandoned | Count::Unserved);
+        if is_unanswered {
+            self.unanswered += value;
+        }
+        if is_unanswered || matches!(count, Count::Refused | Count::Blocked) {
             self.refused += value;
         }
         match (count, counted.requester) {
@@ -78,10 +84,10 @@ impl Point {
         }
         *match count {
             Count::Succeeded => &mut self.succeeded,
-            Count::Rejected | Count::Refused => &mut self.rejected,
+            Count::Rejected | Count::Refused | Count::Abandoned => &mut self.rejected,
             Count::Redirected => &mut self.redirected,
             Count::Failed => &mut self.failed,
-            Count::Unrouted | Count::Blocked => &mut self.unrouted,
+            Count::Unrouted | Count::Blocked | Count::Unserved => &mut self.unrouted,
             Count::Passed => &mut self.passed,
             Count::Waiting => &mut self.waiting,
         } += value;

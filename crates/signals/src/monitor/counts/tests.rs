@@ -551,3 +551,32 @@ fn a_crawler_that_comes_with_a_change_of_the_proxy_is_no_impact() {
         assert_eq!(!report.impacts.is_empty(), is_found, "{report:?}");
     }
 }
+
+#[test]
+fn only_requests_that_somebody_denied_are_called_rejected() {
+    for (bad, verb) in [
+        (vec![(Count::Unserved, 60.0)], "fail"),
+        (vec![(Count::Abandoned, 60.0)], "fail"),
+        (
+            vec![(Count::Failed, 45.0), (Count::Abandoned, 15.0)],
+            "fail",
+        ),
+        (vec![(Count::Failed, 45.0), (Count::Refused, 15.0)], "fail"),
+        (vec![(Count::Refused, 60.0)], "are rejected"),
+        (vec![(Count::Blocked, 60.0)], "are rejected"),
+    ] {
+        let all = points(|second| {
+            if second < 3000.0 {
+                vec![(Count::Succeeded, 150.0)]
+            } else {
+                [vec![(Count::Succeeded, 90.0)], bad.clone()].concat()
+            }
+        });
+        let declines = compare::answers(&all, &[]);
+        assert!(!declines.is_empty(), "{bad:?}");
+        for decline in declines {
+            let expected = format!("% of requests {verb}, usually");
+            assert!(decline.evidence.contains(&expected), "{decline:?}");
+        }
+    }
+}
