@@ -10,6 +10,7 @@ use regraft_model::plan::Plan;
 use regraft_model::source::{Commit, Revision};
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::time::Timestamp;
+use regraft_remedy::account::{self, FailingRequests};
 use regraft_remedy::{GitHost, change_title};
 use regraft_state::record::{Lock, Veto};
 use regraft_state::view::View;
@@ -54,6 +55,9 @@ pub struct IncidentDocument {
     /// Present if it has ended, and its service is not well yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unresolved: Option<Unresolved>,
+    /// The requests that fail now, if another symptom opened the incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_requests: Option<FailingRequests>,
 }
 
 /// An incident in a list.
@@ -220,6 +224,7 @@ pub fn newest_first(incidents: &mut [Incident]) {
 pub fn incident(view: &View, incident: &Incident, diff: String) -> IncidentDocument {
     let application = view.application(&incident.application);
     let mut vetoes = view.vetoes.values();
+    let (current, failing_requests) = with_current_impact(view, shown(view, incident));
     IncidentDocument {
         mode: match incident.is_open() {
             true => application.map(|application| application.mode),
@@ -234,8 +239,21 @@ pub fn incident(view: &View, incident: &Incident, diff: String) -> IncidentDocum
         pull_request: None,
         unresolved: unresolved(view, incident),
         veto: vetoes.find(|veto| veto.incident == incident.id).cloned(),
-        incident: shown(view, incident),
+        incident: current,
+        failing_requests,
     }
+}
+
+/// An incident with what its users suffer now. A resolved one shows only what it recorded.
+pub(crate) fn with_current_impact(
+    view: &View,
+    mut incident: Incident,
+) -> (Incident, Option<FailingRequests>) {
+    if !incident.is_open() && unresolved(view, &incident).is_none() {
+        return (incident, None);
+    }
+    let failing_requests = account::update(&mut incident, &view.statuses);
+    (incident, failing_requests)
 }
 
 /// The plan that a veto forbids: the newest one, or between two rungs the last action.

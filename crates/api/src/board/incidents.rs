@@ -104,9 +104,12 @@ impl Board {
     pub fn row(&self, view: &View, incident: &Incident) -> IncidentRow {
         let mode = view.application(&incident.application).map(|it| it.mode);
         let decided_in = vetoable(incident).filter(|_| !incident.is_open());
+        let spread = crate::spread::with_spread(view, incident.clone());
+        let (current, failing_requests) = crate::incident::with_current_impact(view, spread);
         let mut story = Story::of(&IncidentDocument {
             pull_request: None,
-            incident: crate::spread::with_spread(view, incident.clone()),
+            incident: current,
+            failing_requests,
             mode: decided_in.map(|plan| plan.mode).or(mode),
             lock: None,
             suspended: None,

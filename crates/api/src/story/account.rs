@@ -89,7 +89,11 @@ impl Account {
         let reasons = hypothesis.map(|hypothesis| account::reasons(incident, hypothesis));
         let reasons = reasons.unwrap_or_default();
         let figures = account::figures(incident).into_iter();
-        let (symptom, impact) = impact(incident, tense);
+        let (mut symptom, mut impact) = impact(incident, tense);
+        if let Some(failing) = &document.failing_requests {
+            symptom = failing.clause(Tense::Present);
+            impact = format!("{} {impact}", failing.describe(Tense::Present));
+        }
         Self {
             symptom,
             impact,

@@ -19,6 +19,7 @@ mod clusters;
 mod diagnosis;
 mod drift;
 mod exchange;
+mod failing_requests;
 mod fullness;
 mod hands_off;
 mod health_checks;

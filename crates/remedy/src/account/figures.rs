@@ -1,6 +1,7 @@
 //! What was measured before a failure, and after it began.
 
-use regraft_model::impact::ImpactStage;
+use regraft_model::figures::percent;
+use regraft_model::impact::{Impact, ImpactStage};
 use regraft_model::{Finding, Incident};
 
 /// Most rows: the origin and its callers, in a few clusters.
@@ -52,6 +53,19 @@ impl<'a> Reading<'a> {
             before,
             after,
         })
+    }
+}
+
+/// The share of requests that fail or are rejected, if an impact of errors has measured one.
+pub(super) fn failed_share(impact: &Impact) -> Option<String> {
+    match Reading::parse(&impact.evidence) {
+        Some(reading) if reading.measure == Measure::FailedRequests => {
+            Some(reading.after.to_owned())
+        }
+        _ => {
+            let size = f64::from(impact.size);
+            (impact.not_before.is_some() && size > 0.0).then(|| percent(size))
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! What users suffer: which service fails, how, where and since when.
 
-use super::figures::{Measure, Reading, is_lower_bound};
+use super::figures::{failed_share, is_lower_bound};
 use super::{listed, utc};
 use regraft_model::impact::ImpactKind;
 use regraft_model::{
@@ -74,7 +74,7 @@ impl Tense {
         }
     }
 
-    fn are(self) -> &'static str {
+    pub(super) fn are(self) -> &'static str {
         match self {
             Self::Present => "are",
             Self::Past => "were",
@@ -85,7 +85,7 @@ impl Tense {
         if subjects == 1 { self.is() } else { self.are() }
     }
 
-    fn starting(self, at: Timestamp) -> String {
+    pub(super) fn starting(self, at: Timestamp) -> String {
         match self {
             Self::Present => format!("since {}", utc(at)),
             Self::Past => format!("starting at {}", utc(at)),
@@ -201,18 +201,20 @@ impl Failure<'_> {
 
     /// `35%`; `Up to 35%` if the clusters differ, and `At least 35%` if the rate was still rising.
     fn failed_share(&self) -> Option<String> {
-        fn share(finding: &Finding) -> Option<&str> {
-            let reading = Reading::parse(&finding.outage.as_ref()?.impact.evidence)?;
-            (reading.measure == Measure::FailedRequests).then_some(reading.after)
+        fn share(finding: &Finding) -> Option<String> {
+            failed_share(&finding.outage.as_ref()?.impact)
         }
         let worst = share(self.worst())?;
-        if self.findings().any(|finding| share(finding) != Some(worst)) {
+        if self
+            .findings()
+            .any(|finding| share(finding).as_ref() != Some(&worst))
+        {
             return Some(format!("Up to {worst}"));
         }
-        if is_lower_bound(self.worst(), worst) {
+        if is_lower_bound(self.worst(), &worst) {
             return Some(format!("At least {worst}"));
         }
-        Some(worst.to_owned())
+        Some(worst)
     }
 
     /// Says which workloads have no ready pod, and where if that is not everywhere.

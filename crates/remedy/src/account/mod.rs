@@ -4,10 +4,13 @@
 //! displayed, and no decision reads it. The texts may cite pods and people, so each view still escapes them.
 
 mod cause;
+mod current;
 mod figures;
 mod impact;
 
 pub use cause::{Reasons, cause_in_words, likely_cause, reasons};
+pub(crate) use current::update_figures;
+pub use current::{FailingRequests, update};
 pub(crate) use figures::is_figure;
 pub use figures::{Figure, figures};
 pub use impact::{OOM_KILLED, Tense, class_name, impact, is_oom_killed, symptom, symptom_clusters};

@@ -10,6 +10,7 @@
 //! an outage. Only changes that came before the impact are suspects.
 
 mod accusation;
+mod affected;
 mod assessment;
 mod attempted_fix;
 mod blame;
@@ -38,6 +39,7 @@ mod unexplained;
 mod victims;
 
 pub use accusation::PrimeSuspect;
+pub(crate) use affected::{affected_by, has_current_errors};
 pub(crate) use assessment::assess;
 pub(crate) use blame::{began_with_blamed, blamed, findings, repaired, suspect_objects, troubles};
 pub use diagnosis::{diagnose, suspects};

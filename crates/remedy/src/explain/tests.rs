@@ -1,3 +1,4 @@
+mod affected;
 mod onsets;
 
 use super::*;

@@ -34,7 +34,7 @@ pub(crate) const MAX_SUBJECT_CHARS: usize = 72;
 /// Most reasons for a cause, against it, and for needing an approval. The incident has all of them.
 const MAX_REASONS: usize = 5;
 
-/// Writes what users suffer. Signals are described as their clusters report them now.
+/// Writes what users suffer. Signals and failing requests are described as their clusters report them now.
 pub(crate) fn write_impact(text: &mut String, case: &Case<'_>, subject: Option<&ObjectKey>) {
     let mut incident = case.incident.clone();
     if let Some(class) = incident.class.signal() {
@@ -46,10 +46,12 @@ pub(crate) fn write_impact(text: &mut String, case: &Case<'_>, subject: Option<&
             }
         }
     }
-    paragraph(
-        text,
-        &statement(&account::impact(&incident, subject, Tense::Past)),
-    );
+    let failing = account::update(&mut incident, case.statuses);
+    let mut impact = account::impact(&incident, subject, Tense::Past);
+    if let Some(failing) = failing {
+        impact = format!("{} {impact}", failing.describe(Tense::Past));
+    }
+    paragraph(text, &statement(&impact));
 }
 
 /// Writes the cause that a plan treats, with its reasons; nothing if the plan treats no cause.

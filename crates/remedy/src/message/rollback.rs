@@ -185,7 +185,9 @@ fn described(commit: &Commit) -> String {
 }
 
 fn write_figures(text: &mut String, case: &Case<'_>) {
-    let figures = account::figures(case.incident).into_iter();
+    let mut incident = case.incident.clone();
+    account::update_figures(&mut incident, case.statuses);
+    let figures = account::figures(&incident).into_iter();
     let figures =
         figures.map(|row| format!("{}: {} before, {} after", row.name, row.before, row.after));
     list(

@@ -281,24 +281,29 @@ pub(super) fn announce(
         _ => incident.plan.as_ref(),
     };
     let text = match level {
-        Level::Page => with_impact(incident, plan, &text),
+        Level::Page => with_impact(facts, incident, plan, &text),
         _ => text,
     };
     out.log(level, incident.id.as_str(), text);
 }
 
 /// A page begins with what users suffer, and with the change that regraft blames.
-fn with_impact(incident: &Incident, plan: Option<&Plan>, news: &str) -> String {
+fn with_impact(facts: Facts<'_>, incident: &Incident, plan: Option<&Plan>, news: &str) -> String {
     let subject = plan.and_then(|plan| plan.action.subject());
     let mut parts = Vec::new();
+    let mut current = incident.clone();
+    if let Some(failing) = account::update(&mut current, &facts.state.statuses) {
+        let clause = failing.clause(Tense::Present);
+        parts.push(format!("{clause} in {}.", failing.cluster));
+    }
     // After a repair, the incident's evidence may be out of date, and the news has the current state.
     let tense = if incident.repairs().next().is_some() {
         Tense::Past
     } else {
         Tense::Present
     };
-    if let Some(symptom) = account::symptom(incident, subject.as_ref(), tense) {
-        let clusters = account::symptom_clusters(incident, subject.as_ref());
+    if let Some(symptom) = account::symptom(&current, subject.as_ref(), tense) {
+        let clusters = account::symptom_clusters(&current, subject.as_ref());
         let clusters = account::listed(clusters.into_iter());
         parts.push(format!("{symptom} in {clusters}."));
     }

@@ -1,0 +1,89 @@
+//! Failing requests show in every incident, and keep a release pending.
+
+use crate::scenarios::services::{Services, server};
+use crate::world::metrics::series;
+use regraft_engine::{Event, Moment};
+use regraft_model::config::MetricsSpec;
+use regraft_model::measure::{Count, Counted, Counts, Metric};
+use regraft_model::probes::Requester;
+use regraft_model::{Seconds, Timestamp};
+use regraft_remedy::account::{self, Tense};
+
+const REQUESTS_PER_S: f64 = 20.0;
+
+/// `web` calls `db`, which has no metrics. regraft only observes, and has seen ten minutes without an error.
+fn shop() -> Services {
+    let applications = [
+        ("web", server("web", 1, "http://db:80")),
+        ("db", server("db", 1, "")),
+    ];
+    let mut world = Services::with("observe", "", &applications);
+    serve(&mut world, 10, 0.0);
+    world
+}
+
+/// So many minutes in which this share of the requests to `web` fails.
+fn serve(world: &mut Services, minutes: usize, share: f64) {
+    for _ in 0..minutes {
+        world.wait(60);
+        let (now, failed) = (Timestamp(world.now), share * REQUESTS_PER_S);
+        let rates = [(Metric::Requests, REQUESTS_PER_S), (Metric::Errors, failed)]
+            .map(|(metric, rate)| series("web-5d4f9", metric, vec![(now, rate)]));
+        world.measure(Moment::Now, Ok(rates.into()));
+        let answers = [
+            (Count::Succeeded, REQUESTS_PER_S - failed),
+            (Count::Failed, failed),
+        ];
+        let answers = answers.map(|(count, rate)| {
+            let counted = Counted {
+                count,
+                proxy: String::new(),
+                requester: Requester::User,
+            };
+            series("web-5d4f9", counted, vec![(now, 60.0 * rate)])
+        });
+        world.send(Event::Counted {
+            cluster: "eu".into(),
+            spec: MetricsSpec::default(),
+            counts: vec![Counts {
+                namespaces: ["shop".to_owned()].into(),
+                after: Timestamp(now.0 - 60_000),
+                until: now,
+                step: Seconds(60),
+                series: answers.into(),
+            }],
+        });
+    }
+    world.wait(1);
+}
+
+#[test]
+fn an_incident_about_pods_states_the_current_share_of_its_callers_failing_requests() {
+    let mut world = shop();
+    world.push(&[("db", server("db", 2, ""))]);
+    world.crash("db", "panic");
+    for (share, expected) in [(0.3, "30%"), (0.62, "62%")] {
+        serve(&mut world, 6, share);
+        let mut incident = world.incidents_of("db").remove(0);
+        let failing = account::update(&mut incident, &world.view().statuses).unwrap();
+        assert_eq!(
+            failing.clause(Tense::Present),
+            format!("{expected} of requests to web are failing")
+        );
+    }
+}
+
+#[test]
+fn an_incident_about_requests_follows_their_share() {
+    let mut world = shop();
+    world.push(&[("web", server("web", 2, "http://db:80"))]);
+    world.settle("web");
+    serve(&mut world, 6, 0.2);
+    serve(&mut world, 6, 0.62);
+    let mut incident = world.incidents_of("web").remove(0);
+    assert_eq!(account::update(&mut incident, &world.view().statuses), None);
+    assert_eq!(
+        account::symptom(&incident, None, Tense::Present).unwrap(),
+        "62% of requests to web are failing"
+    );
+}
