@@ -7,6 +7,7 @@ mod changes;
 mod checks;
 mod diagnosis;
 mod error_lines;
+mod failing_requests;
 mod figures;
 mod health;
 mod hook;
@@ -200,8 +201,10 @@ impl Assessor {
         }
         self.verify_and_schedule(target, &mut status, well_before, out);
         untried::settle(&mut status);
-        if target.state.supports(Feature::History) {
-            release::follow(target, &mut status, &changed);
+        if target.state.supports(Feature::History)
+            && let Some(at) = release::follow(target, &mut status, &changed)
+        {
+            out.queue.add_at(target.key, at);
         }
         crate::planted::hide_blind_spots(target.state, &mut status);
         Some(status)

@@ -2,13 +2,14 @@
 //!
 //! Guarantees: all of it follows from the last report, so another member can go on. Only an incident calls a release bad.
 
+use super::failing_requests::are_failing;
 use super::figures::figures;
 use super::untried::NewWork;
 use crate::metrics::workloads;
 use crate::{Feature, Rendered, Target, planted};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
-use regraft_model::impact::{ImpactStage, VerifiedBy};
+use regraft_model::impact::VerifiedBy;
 use regraft_model::sight::Sight;
 use regraft_model::sources::is_commit_id;
 use regraft_model::{ObjectKey, RepositoryName, Seconds, Timestamp};
@@ -21,14 +22,16 @@ const MIN_REQUESTS: u64 = Figures::MIN_REQUESTS;
 const MAX_WORKLOADS: usize = 3;
 const MAX_OBJECTS: usize = 8;
 
-/// Begins or updates the release of a status. `changed` has the objects that new inputs have changed.
-pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BTreeSet<ObjectKey>) {
+/// Begins or updates the release of a status. `changed` has the objects that new inputs have changed. Returns when to
+/// requeue, if only failing requests keep the release pending.
+pub(super) fn follow(
+    target: Target<'_>,
+    status: &mut TargetStatus,
+    changed: &BTreeSet<ObjectKey>,
+) -> Option<Timestamp> {
     let running = status.applied.as_ref().zip(target.rendered());
-    let Some((applied, rendered)) =
-        running.filter(|(applied, rendered)| applied.tree == rendered.tree)
-    else {
-        return;
-    };
+    let (applied, rendered) =
+        running.filter(|(applied, rendered)| applied.tree == rendered.tree)?;
     let repository = match &status.deployer {
         Some(deployer) => deployer.repository.clone().unwrap_or_default(),
         None => rendered.application.repository.clone(),
@@ -94,12 +97,15 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
     } else {
         NewWork::HasRun
     };
-    if is_verified && work != NewWork::IsParked && has_served(status, &release) {
+    let is_due = is_verified && work != NewWork::IsParked && has_served(&release);
+    let is_held = is_due && are_failing(target, status);
+    if is_due && !is_held {
         let has_run = work == NewWork::HasRun && !is_scaled_to_zero(rendered);
         let evidence = status.verified_by.filter(|_| has_run);
         (release.result, release.is_withdrawn) = (verdict(target, &release, evidence), false);
     }
     status.release = Some(release);
+    is_held.then(|| target.now.plus(target.interval()))
 }
 
 /// Whether the same release has new digests, because regraft has just read its repository or built its chart.
@@ -251,18 +257,10 @@ fn measure(target: Target<'_>, rendered: &Rendered, release: &mut Release) {
 }
 
 /// A verification also passes a revision that has always failed.
-fn has_served(status: &TargetStatus, release: &Release) -> bool {
-    let mut impacts = status
-        .traffic
-        .services
-        .iter()
-        .filter_map(|service| service.impact.as_ref());
-    let fails = impacts
-        .any(|impact| impact.kind.fails_requests() && impact.stage != ImpactStage::Ending)
-        || release.figures.iter().any(|Comparison { after, .. }| {
-            after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
-        });
-    !fails
+fn has_served(release: &Release) -> bool {
+    !release.figures.iter().any(|Comparison { after, .. }| {
+        after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
+    })
 }
 
 fn is_scaled_to_zero(rendered: &Rendered) -> bool {

@@ -4,9 +4,10 @@ use crate::scenarios::services::{Services, server};
 use crate::world::metrics::series;
 use regraft_engine::{Event, Moment};
 use regraft_model::config::MetricsSpec;
+use regraft_model::history::ReleaseVerdict;
 use regraft_model::measure::{Count, Counted, Counts, Metric};
 use regraft_model::probes::Requester;
-use regraft_model::{Seconds, Timestamp};
+use regraft_model::{Seconds, TargetKey, Timestamp};
 use regraft_remedy::account::{self, Tense};
 
 const REQUESTS_PER_S: f64 = 20.0;
@@ -86,4 +87,23 @@ fn an_incident_about_requests_follows_their_share() {
         account::symptom(&incident, None, Tense::Present).unwrap(),
         "62% of requests to web are failing"
     );
+}
+
+#[test]
+fn a_release_stays_pending_while_errors_from_before_it_go_on() {
+    // The first errors are too few for an impact. The second are those of the caller of a workload without metrics.
+    for (name, calls, share) in [("web", "http://db:80", 0.02), ("db", "", 0.4)] {
+        let mut world = shop();
+        let verdict = |world: &Services| {
+            let key = TargetKey::new(&name.into(), &"eu".into());
+            regraft_state::history::releases(&world.state.store, &key).unwrap()[0].result
+        };
+        serve(&mut world, 8, share);
+        world.push(&[(name, server(name, 2, calls))]);
+        world.settle(name);
+        serve(&mut world, 10, share);
+        assert_eq!(verdict(&world), ReleaseVerdict::Pending, "{name}");
+        serve(&mut world, 15, 0.0);
+        assert_eq!(verdict(&world), ReleaseVerdict::Good, "{name}");
+    }
 }

@@ -240,6 +240,19 @@ impl<'a> Graph<'a> {
         calls.flat_map(|call| self.resolve(call)).collect()
     }
 
+    /// The workloads without request metrics that one calls, directly or through each other.
+    #[must_use]
+    pub fn unmeasured_callees(&self, name: &str) -> Vec<String> {
+        let below = self.reach(name, |node| !node.is_measured()).into_keys();
+        below
+            .filter(|callee| {
+                self.nodes
+                    .get(callee)
+                    .is_some_and(|node| !node.is_measured())
+            })
+            .collect()
+    }
+
     /// The Services that a caller or a route names.
     pub fn called(&self) -> impl Iterator<Item = &'a String> {
         let calls = self.nodes.values().flat_map(|node| &node.service.calls);

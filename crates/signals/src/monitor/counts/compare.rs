@@ -178,6 +178,24 @@ pub(super) fn have_failures_ended(points: &[Point], impact: &Impact) -> bool {
     (expected >= MIN_ANSWERS || impact.stage != ImpactStage::Confirmed) && now.bad < LEFT * expected
 }
 
+/// Whether more of the newest requests fail than in the best earlier period. The time just before a release may have failed too.
+pub(super) fn fails_above_baseline(points: &[Point]) -> bool {
+    let failed: Bad = |point| (point.failed - point.bad_probes).max(0.0);
+    let recent = newest(points, RECENT_S);
+    let now = Sum::of(recent, failed);
+    let mut earlier = &points[..points.len() - recent.len()];
+    while let Some(period) = baseline(earlier) {
+        let usual = Sum::of(period, failed);
+        if now.exceeds(usual) >= CHANGE_NATS
+            && now.share() >= (usual.share() + MIN_SHARE).max(2.0 * usual.share())
+        {
+            return true;
+        }
+        earlier = &earlier[..earlier.len() - period.len()];
+    }
+    false
+}
+
 /// Whether points that lack the time before an impact still show it, as after a takeover.
 pub(super) fn continues(points: &[Point], impact: &Impact) -> bool {
     let before = points.partition_point(|point| Some(point.at) <= impact.not_before);

@@ -206,6 +206,22 @@ impl Counters {
         (scraped_at.plus(patience) < read_until).then_some(scraped_at)
     }
 
+    /// Whether fresh counts show more server errors than usual, however few, and whenever they began.
+    #[must_use]
+    pub fn fails_above_baseline(
+        &self,
+        workload: &ObjectKey,
+        now: Timestamp,
+        patience: Seconds,
+    ) -> bool {
+        let mut tracks = self.tracks.get(workload).into_iter().flatten();
+        tracks.any(|track| {
+            let newest = track.points.last();
+            newest.is_some_and(|point| super::is_fresh(point.at, now, patience))
+                && compare::fails_above_baseline(&track.points)
+        })
+    }
+
     /// Whether any workload has counts.
     #[must_use]
     pub fn has_counts(&self) -> bool {

@@ -580,3 +580,16 @@ fn only_requests_that_somebody_denied_are_called_rejected() {
         }
     }
 }
+
+#[test]
+fn failures_are_above_the_baseline_until_they_end_and_steady_ones_never_are() {
+    let failing = |seconds: Range<f64>| {
+        points(|second| {
+            let failed = if seconds.contains(&second) { 6.0 } else { 0.0 };
+            vec![(Count::Succeeded, 300.0), (Count::Failed, failed)]
+        })
+    };
+    assert!(compare::fails_above_baseline(&failing(1500.0..3600.0)));
+    assert!(!compare::fails_above_baseline(&failing(1500.0..3400.0)));
+    assert!(!compare::fails_above_baseline(&failing(0.0..3600.0)));
+}
