@@ -160,6 +160,9 @@ impl<'a> Episode<'a> {
             timeline.application.name == suspect.application
                 && release.commit.revision == suspect.revision
         })?;
+        if let Some(doubt) = outage.denial(&timeline.application.policy) {
+            suspect.doubt.get_or_insert(doubt);
+        }
         if began_later(outage, release) {
             suspect.is_contested = true;
             let text = "most failures began only after its rollout";

@@ -69,7 +69,7 @@ impl Screen {
                 split_hash(&series.controller).map_or(series.controller.as_str(), |(name, _)| name);
             if matches!(
                 series.metric.count,
-                Count::Unrouted | Count::Blocked | Count::Unserved
+                Count::Unrouted | Count::Blocked | Count::Unserved | Count::DeniedByProxy
             ) {
                 self.proxies.insert(format!("{}/{name}", series.namespace));
             }
@@ -195,7 +195,9 @@ impl Sums {
             Count::Failed
             | Count::Refused
             | Count::Abandoned
+            | Count::Denied
             | Count::Blocked
+            | Count::DeniedByProxy
             | Count::Unserved => &mut self.failed,
             Count::Rejected | Count::Redirected | Count::Unrouted => &mut self.turned_away,
             Count::Waiting => &mut self.waiting,

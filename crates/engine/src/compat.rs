@@ -4,7 +4,9 @@
 use crate::MemberState;
 use regraft_model::boundary::Review;
 use regraft_model::build_options::Options;
-use regraft_model::config::{DeletionPolicy, Detector, Downgrades, HandsOff, MetricsSpec, Scaling};
+use regraft_model::config::{
+    DeletionPolicy, Denials, Detector, Downgrades, HandsOff, MetricsSpec, Scaling,
+};
 use regraft_model::finding::{Availability, TargetStatus};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::order::Order;
@@ -34,7 +36,7 @@ impl MemberState {
 
 /// A configuration without the fields that older members would drop: all members must record the same.
 pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<'a, Fleet> {
-    if state.supports(Feature::Serving) {
+    if state.supports(Feature::Intent) {
         return Cow::Borrowed(fleet);
     }
     let mut fleet = fleet.clone();
@@ -100,6 +102,9 @@ fn remove_unknown_actions(state: &MemberState, fleet: &mut Fleet) {
 }
 
 pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
+    if !state.supports(Feature::Intent) {
+        policy.denials = Denials::default();
+    }
     if !state.supports(Feature::Serving) {
         policy.downgrades = Downgrades::default();
         policy.hold_bad_versions = false;

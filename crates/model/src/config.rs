@@ -436,6 +436,9 @@ pub struct Policy {
     /// Whether a revert that may be one-way needs a person; since format 5.
     #[serde(default, skip_serializing_if = "Downgrades::need_review")]
     pub downgrades: Downgrades,
+    /// Whether the revert of a commit that denies some requests needs a person; since format 6.
+    #[serde(default, skip_serializing_if = "Denials::need_review")]
+    pub denials: Denials,
     /// Whether regraft's own sync holds a commit that brings a version which has failed before; since format 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hold_bad_versions: bool,
@@ -560,6 +563,25 @@ impl Downgrades {
     }
 }
 
+/// The response to a commit after which some requests get 401, 403 or 429, while others succeed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Denials {
+    /// Its author may have meant that, so a person decides.
+    #[default]
+    Review,
+    /// It is reverted like any other commit that makes requests fail.
+    Revert,
+}
+
+impl Denials {
+    /// Whether it is [`Self::Review`].
+    #[must_use]
+    pub fn need_review(&self) -> bool {
+        *self == Self::Review
+    }
+}
+
 impl Default for Policy {
     fn default() -> Self {
         Self {
@@ -587,6 +609,7 @@ impl Default for Policy {
             alerts: Vec::new(),
             bots: Vec::new(),
             downgrades: Downgrades::Review,
+            denials: Denials::Review,
             hold_bad_versions: false,
             links: Vec::new(),
         }

@@ -135,6 +135,9 @@ pub struct Impact {
     /// Set if it showed as soon as a gap in the metrics ended: it may have begun at any time after this one. Since format 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unseen_since: Option<Timestamp>,
+    /// Whether most of the failing requests get 401, 403 or 429, while others still succeed. Since format 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_denial: bool,
 }
 
 impl Impact {
@@ -161,6 +164,7 @@ impl Impact {
             proxies: BTreeSet::new(),
             is_uncertain: false,
             unseen_since: None,
+            is_denial: false,
         }
     }
 
@@ -380,6 +384,8 @@ impl ServiceStatus {
         if other.kind != ImpactKind::LostTraffic && kept.contrast == Contrast::Unknown {
             kept.contrast = other.contrast;
         }
+        // Logs, alerts and checks report a denied request too, but without its status.
+        kept.is_denial |= other.is_denial && !kept.kind.needs_metrics();
         // Rates blur an onset that counts have dated.
         if other.kind == kept.kind && kept.not_before.is_none() {
             kept.since = kept.since.min(other.since);

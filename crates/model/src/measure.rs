@@ -157,10 +157,12 @@ words! {
         Succeeded => "succeeded",
         /// Those that turn the request away, as a crawler's 404 does.
         Rejected => "rejected",
-        /// Those that deny it something that exists, as with 401, 413 or 429.
+        /// Those that deny it something that exists, as with 405 or 413.
         Refused => "refused",
         /// Those for which the client stopped waiting. A query appends the status to the word for refusals.
         Abandoned => "refused499",
+        /// The refusals of an access rule or a rate limit: 401, 403 and 429.
+        Denied => "denied",
         /// Those that send it elsewhere, perhaps to a login page.
         Redirected => "redirected",
         /// Those with a failure of the server.
@@ -173,6 +175,8 @@ words! {
         Unserved => "unserved",
         /// The successes and redirects of all services behind a proxy, in any namespace.
         Passed => "passed",
+        /// The 401, 403 and 429 that a proxy answers by itself.
+        DeniedByProxy => "deniedByProxy",
         /// The length of a queue.
         Waiting => "waiting",
     }

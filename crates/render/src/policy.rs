@@ -29,6 +29,7 @@ pub(crate) fn policy(
     policy.scaling.schedules = crate::schedule::schedules(reader, spec);
     policy.partial_failure = reader.word(spec, "partialFailure").unwrap_or_default();
     policy.downgrades = reader.word(spec, "downgrades").unwrap_or_default();
+    policy.denials = reader.word(spec, "denials").unwrap_or_default();
     policy.hold_bad_versions = reader.flag(spec, "holdBadVersions").unwrap_or_default();
     policy.detector = reader.word(spec, "detector").unwrap_or_default();
     policy.review.on_timeout = reader.word(spec, "onApprovalTimeout").unwrap_or_default();

@@ -82,6 +82,8 @@ pub enum Feature {
     Users,
     /// Members report the abilities that they lack.
     Abilities,
+    /// Impacts say whether requests are denied, and incidents wait for a commit that is marked as intended.
+    Intent,
 }
 
 impl Feature {
@@ -95,7 +97,9 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | OldPods | Rewrites | Checks | Rebuilds | Users | Abilities => SIGHT_FORMAT,
+            Sight | OldPods | Rewrites | Checks | Rebuilds | Users | Abilities | Intent => {
+                SIGHT_FORMAT
+            }
         }
     }
 }

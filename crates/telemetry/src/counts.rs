@@ -10,6 +10,7 @@ use crate::query::{self, OUTCOME, without_duplicates};
 use crate::replicas::{LastAnswers, Question};
 use crate::requesters::PATH;
 use crate::source::{OwnAnswers, PROXIES, Protocol, QUEUES};
+use crate::status::DENIED;
 use crate::{Error, Range, answer};
 use regraft_model::measure::{Count, Counted, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};
 use regraft_model::probes::Requester;
@@ -257,6 +258,7 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
                 (Count::Succeeded.as_str(), Some(statuses.served)),
                 (Count::Rejected.as_str(), statuses.rejected),
                 (REFUSED_OUTCOME, Some(REFUSED)),
+                (Count::Denied.as_str(), statuses.denied),
                 (Count::Redirected.as_str(), statuses.redirected),
                 (Count::Failed.as_str(), Some(statuses.failed)),
             ];
@@ -392,6 +394,7 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
         "499|5(..)?",
     );
     let all = label_replace(&all, OUTCOME, Count::Passed.as_str(), status, PASSED);
+    let all = label_replace(&all, OUTCOME, Count::DeniedByProxy.as_str(), status, DENIED);
     let by = format!("namespace,pod,{OUTCOME}");
     of_exporter(&format!("max by({by})(sum by({by},job)({all}))"), "sum")
 }

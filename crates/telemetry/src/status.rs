@@ -10,16 +10,22 @@ pub(crate) struct Statuses {
     pub(crate) served: &'static str,
     /// Those of them that blame the request; none if the label does not say.
     pub(crate) rejected: Option<&'static str>,
+    /// The rejections of an access rule or a rate limit.
+    pub(crate) denied: Option<&'static str>,
     /// Those that send the client elsewhere. A whole class also has the 304 of a cache.
     pub(crate) redirected: Option<&'static str>,
     /// The server failed.
     pub(crate) failed: &'static str,
 }
 
+/// The HTTP statuses of an access rule or a rate limit.
+pub(crate) const DENIED: &str = "401|403|429";
+
 /// Also as `5xx`.
 pub(crate) const HTTP: Statuses = Statuses {
     served: "1..|2..|3..|4..",
     rejected: Some("4.."),
+    denied: Some(DENIED),
     redirected: Some("301|302|303|307|308|3xx"),
     failed: "5..",
 };
@@ -38,6 +44,7 @@ pub(crate) const ISTIO_HTTP: Statuses = Statuses {
 pub(crate) const HTTP_CLASS: Statuses = Statuses {
     served: "1|2|3|4",
     rejected: Some("4"),
+    denied: None,
     redirected: Some("3"),
     failed: "5",
 };
@@ -45,6 +52,7 @@ pub(crate) const HTTP_CLASS: Statuses = Statuses {
 pub(crate) const GRPC: Statuses = Statuses {
     served: "0|1|3|5|6|7|8|9|10|11|16",
     rejected: Some("3|5|6|7|8|9|10|11|16"),
+    denied: Some("7|8|16"),
     redirected: None,
     failed: "2|4|12|13|14|15",
 };
@@ -58,6 +66,9 @@ pub(crate) const GRPC_NAMES: Statuses = Statuses {
          OUT_OF_RANGE|UNAUTHENTICATED|InvalidArgument|NotFound|AlreadyExists|PermissionDenied|ResourceExhausted|\
          FailedPrecondition|Aborted|OutOfRange|Unauthenticated",
     ),
+    denied: Some(
+        "PERMISSION_DENIED|RESOURCE_EXHAUSTED|UNAUTHENTICATED|PermissionDenied|ResourceExhausted|Unauthenticated",
+    ),
     redirected: None,
     failed: "UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS|\
              Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss",
@@ -66,6 +77,7 @@ pub(crate) const GRPC_NAMES: Statuses = Statuses {
 pub(crate) const SPAN: Statuses = Statuses {
     served: "STATUS_CODE_UNSET|STATUS_CODE_OK",
     rejected: None,
+    denied: None,
     redirected: None,
     failed: "STATUS_CODE_ERROR",
 };
@@ -79,6 +91,7 @@ pub(crate) const OTEL_SPAN: Statuses = Statuses {
 pub(crate) const CLASSIFICATION: Statuses = Statuses {
     served: "success",
     rejected: None,
+    denied: None,
     redirected: None,
     failed: "failure",
 };

@@ -189,6 +189,7 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     let Some((impact, application)) = service.impact.as_mut().zip(target.application()) else {
         return;
     };
+    impact.is_denial &= target.state.supports(crate::Feature::Intent);
     let earlier = known.and_then(|known| known.impact.as_ref());
     continue_from(impact, earlier, lag(&application.policy, target.interval()));
 }

@@ -6,7 +6,7 @@ use super::suspects::RankedChange;
 use crate::reasons::Doubt;
 use regraft_model::Observation::*;
 use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
-use regraft_model::{ApplicationName, ObjectKey, Ratio, Revision, Seconds, Timestamp};
+use regraft_model::{ApplicationName, ObjectKey, Policy, Ratio, Revision, Seconds, Timestamp};
 use std::collections::BTreeSet;
 
 /// From these odds on, regraft proposes a revert. The playbook says from which confidence on it commits one.
@@ -73,6 +73,13 @@ impl Outage {
             reasons: found.reasons,
             is_contested,
         })
+    }
+
+    /// The doubt that an access rule or a rate limit does what its author meant, unless the policy rules that out.
+    #[must_use]
+    pub fn denial(&self, policy: &Policy) -> Option<Doubt> {
+        let is_denial = self.origin.impact.is_denial || self.onset().is_denial;
+        (is_denial && policy.denials.need_review()).then(|| Doubt::about(MayDeny, ""))
     }
 
     pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &RankedChange> {

@@ -82,6 +82,9 @@ fn accused_change(case: &Case<'_>, outage: &Outage) -> Culprit {
     blame_commits(case, |suspect| {
         let (name, reasons) = (accusation.suspect.named(), &accusation.reasons);
         suspect.evidence = format!("the prime suspect is {name}: {reasons}");
+        suspect
+            .doubts
+            .extend(outage.denial(&case.application.policy));
         suspect.doubts.extend(cause_elsewhere(case));
         suspect.doubts.extend(accusation.odds.doubts());
         let fix = inseparable_fix(case, outage, &suspect.objects);
@@ -93,7 +96,13 @@ fn accused_change(case: &Case<'_>, outage: &Outage) -> Culprit {
 fn culprit_without_suspect(case: &Case<'_>, outage: &Outage) -> Culprit {
     if case.basis == Basis::Earlier && outage.broken_callees.is_empty() {
         // The last change of the failing workload counts, although it was verified shortly before.
-        return own_change(case);
+        let mut culprit = own_change(case);
+        if let Culprit::Commit(suspect) = &mut culprit {
+            suspect
+                .doubts
+                .extend(outage.denial(&case.application.policy));
+        }
+        return culprit;
     }
     let mut message = outage.describe();
     for attempt in &case.incident.attempts {

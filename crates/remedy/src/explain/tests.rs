@@ -178,6 +178,28 @@ fn the_deepest_failing_service_is_the_origin_also_behind_one_without_metrics() {
 }
 
 #[test]
+fn denied_requests_are_a_doubt_unless_the_policy_reverts_them() {
+    use regraft_model::config::Denials;
+    let mut fleet = shop().failing("eu", "api").released("eu", "api");
+    let has_doubt = |fleet: &Fleet, denials| {
+        let policy = regraft_model::Policy {
+            denials,
+            ..Default::default()
+        };
+        outages(&fleet.0, [].iter())[0].denial(&policy).is_some()
+    };
+    assert!(!has_doubt(&fleet, Denials::Review));
+    fleet
+        .service("eu", "api")
+        .impact
+        .as_mut()
+        .unwrap()
+        .is_denial = true;
+    assert!(has_doubt(&fleet, Denials::Review));
+    assert!(!has_doubt(&fleet, Denials::Revert));
+}
+
+#[test]
 fn a_callee_that_has_failed_for_hours_explains_no_new_failure() {
     let fleet = shop()
         .hit("eu", "cart", ImpactKind::Errors, Timestamp(0))

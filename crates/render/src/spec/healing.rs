@@ -3,7 +3,7 @@
 use super::application::ScaleSchedule;
 use super::values::{Count, Either, OneOf, Quantity, Range};
 use regraft_model::boundary::{Duty, OnTimeout};
-use regraft_model::config::{Detector, Downgrades, Mode, PartialFailure};
+use regraft_model::config::{Denials, Detector, Downgrades, Mode, PartialFailure};
 use regraft_model::{Issue, Remedy, Seconds};
 
 maps! {
@@ -45,6 +45,9 @@ maps! {
         /// Whether an older version can use the data of a newer one. With `Review`, a downgrade requires approval if the release shows
         /// signs of a migration that ran, or if it stops all pods of a workload that has served with a volume or a database.
         downgrades: OneOf<Downgrades> = "Review", "Safe";
+        /// What regraft does about a commit that [denies some requests](../heal/intended-changes.md#denied-requests) with 401, 403 or
+        /// 429, or with a rate limit. With `Review`, the revert requires approval.
+        denials: OneOf<Denials> = "Review", "Revert";
         /// Whether regraft's own sync blocks a commit that deploys an image or chart version that has already failed in the fleet.
         holdBadVersions: bool = "false", "true";
         /// The share of an application's objects that one commit may delete without `regraft confirm-delete`.

@@ -2,7 +2,7 @@
 
 use regraft_model::boundary::{Duty, OnTimeout};
 use regraft_model::config::{
-    Conflicts, DeletionPolicy, Detector, Downgrades, Drift, Hurts, Mode, PartialFailure,
+    Conflicts, DeletionPolicy, Denials, Detector, Downgrades, Drift, Hurts, Mode, PartialFailure,
     WavesAndHooks,
 };
 use regraft_model::order::WindowKind;
@@ -89,6 +89,7 @@ macro_rules! word {
 word! { Detector, Duty, Hurts, Issue, Mode, OnTimeout, Remedy, WindowKind }
 word! { Conflicts: Refuse, Force }
 word! { DeletionPolicy: Orphan, Delete }
+word! { Denials: Review, Revert }
 word! { Drift: Correct, Warn }
 word! { Downgrades: Review, Safe }
 word! { PartialFailure: Propose, Revert }

@@ -36,6 +36,8 @@ const MAX_EPISODES: usize = 4;
 const DRIFT: f64 = 0.08;
 /// Traffic is lost if less than this share is left, of at least [`MIN_LOST`] expected requests.
 const LEFT: f64 = 0.1;
+/// A smaller share of successes may be probes that were taken for users.
+const MIN_SERVED: f64 = 0.02;
 /// A queue has grown if it is longer by this than twice its usual peak.
 const MIN_BACKLOG: f64 = 10.0;
 
@@ -55,6 +57,8 @@ pub(super) struct Decline {
     pub(super) is_steady: bool,
     /// Whether most of the missing answers never passed the proxy.
     pub(super) is_unrouted: bool,
+    /// Whether most of the added bad answers are 401, 403 or 429.
+    pub(super) is_denied: bool,
     /// Whether the bad answers may be harmless: most are redirects, or they began before the successes fell.
     pub(super) is_doubtful: bool,
     pub(super) evidence: String,
@@ -228,6 +232,14 @@ pub(super) fn user_share(points: &[Point], probes: ExpectedProbes) -> f64 {
     share_of_users(answers_to_users(points, probes).0, all.good + all.bad)
 }
 
+/// Whether some requests of users still succeed. Until a whole scrape has followed `since`, they are taken to.
+pub(super) fn serves_users(points: &[Point], since: Timestamp, probes: ExpectedProbes) -> bool {
+    let points = newest(points, QUIET_S);
+    let points = &points[points.partition_point(|point| point.began() < since)..];
+    let (all, good) = answers_to_users(points, probes);
+    points.is_empty() || good >= (MIN_SERVED * all).max(1.0)
+}
+
 /// Successes that have stopped.
 fn loss(points: &[Point]) -> Option<Decline> {
     let good = |points: &[Point]| Sum::of(points, |_| 0.0);
@@ -255,6 +267,7 @@ fn loss(points: &[Point]) -> Option<Decline> {
         share: 1.0 - now.good / expected,
         is_steady: true,
         is_unrouted: true,
+        is_denied: false,
         is_doubtful: false,
         evidence: format!(
             "{:.1} requests a second succeed, usually {usual:.1}",
@@ -291,6 +304,7 @@ pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Decline
         share: lost / usual,
         is_steady: true,
         is_unrouted: true,
+        is_denied: false,
         is_doubtful: false,
         evidence: format!("{now:.1} requests a second arrive, usually {usual:.1}"),
     })
@@ -325,6 +339,7 @@ pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Decline> {
             .map(peak)
             .is_sorted_by(|earlier, later| earlier < later),
         is_unrouted: false,
+        is_denied: false,
         is_doubtful: false,
         evidence: format!("it reports {length:.0} waiting jobs, usually at most {usual:.0}"),
     })
@@ -551,6 +566,8 @@ impl<'a> Rise<'a> {
             share: (share - before.share()).max(0.0),
             is_steady: thirds(self.points)
                 .all(|third| Sum::of(third, bad).share() >= before.share() + MIN_SHARE / 2.0),
+            is_denied: matches!(shape, Shape::Rejections { .. })
+                && 2.0 * self.added(|point| point.denied) > self.added(bad),
             is_doubtful: 2.0 * self.added(|point| point.redirected) > self.added(bad),
             is_unrouted: 2.0 * self.added(|point| point.unrouted) > self.added(bad),
             evidence: format!(

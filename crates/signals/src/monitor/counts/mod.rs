@@ -285,7 +285,11 @@ fn without_hash(controller: &str) -> &str {
 impl View {
     fn of(series: &Series<Counted>) -> Option<Self> {
         match series.metric.count {
-            Count::Unrouted | Count::Blocked | Count::Unserved | Count::Passed => None,
+            Count::Unrouted
+            | Count::Blocked
+            | Count::DeniedByProxy
+            | Count::Unserved
+            | Count::Passed => None,
             Count::Waiting => Some(Self::Queue),
             _ if series.service().is_some() => Some(Self::Proxy),
             _ => Some(Self::Pods),
@@ -395,6 +399,8 @@ impl Track {
             let (known, nats) = (self.impact.as_ref(), context.nats_for_unrouted());
             let mut impact = context.impact_of(decline, user_share, known, nats)?;
             impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
+            impact.is_denial = decline.is_denied
+                && compare::serves_users(&self.points, decline.since, context.probes);
             impact.proxies.clone_from(proxies);
             Some(impact)
         });

@@ -31,6 +31,8 @@ pub(super) struct Point {
     pub(super) unanswered: f32,
     /// The successes of all services behind its proxies.
     pub(super) passed: f32,
+    /// Those of the refused ones that got 401, 403 or 429.
+    pub(super) denied: f32,
     pub(super) waiting: f32,
     /// Those of the successes and redirects that may be probes.
     pub(super) doubtful: Doubtful,
@@ -76,6 +78,10 @@ impl Point {
         if is_unanswered || matches!(count, Count::Refused | Count::Blocked) {
             self.refused += value;
         }
+        if matches!(count, Count::Denied | Count::DeniedByProxy) {
+            self.refused += value;
+            self.denied += value;
+        }
         match (count, counted.requester) {
             (Count::Succeeded, requester) => self.doubtful.add(requester, value),
             (Count::Redirected, requester) => self.doubtful.add_redirects(requester, value),
@@ -84,10 +90,14 @@ impl Point {
         }
         *match count {
             Count::Succeeded => &mut self.succeeded,
-            Count::Rejected | Count::Refused | Count::Abandoned => &mut self.rejected,
+            Count::Rejected | Count::Refused | Count::Abandoned | Count::Denied => {
+                &mut self.rejected
+            }
             Count::Redirected => &mut self.redirected,
             Count::Failed => &mut self.failed,
-            Count::Unrouted | Count::Blocked | Count::Unserved => &mut self.unrouted,
+            Count::Unrouted | Count::Blocked | Count::DeniedByProxy | Count::Unserved => {
+                &mut self.unrouted
+            }
             Count::Passed => &mut self.passed,
             Count::Waiting => &mut self.waiting,
         } += value;

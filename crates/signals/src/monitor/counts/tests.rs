@@ -61,6 +61,8 @@ fn confirmed_behind<const N: usize>(
             Count::Unrouted,
             Count::Blocked,
             Count::Passed,
+            Count::Denied,
+            Count::DeniedByProxy,
         ]
         .into_iter()
         .take(N)
@@ -77,7 +79,9 @@ fn confirmed_behind<const N: usize>(
             )];
             let (controller, proxy) = match count {
                 Count::Unrouted => ("public-5d4f9bc7d8", ""),
-                Count::Blocked | Count::Passed => ("internal-5d4f9bc7d8", ""),
+                Count::Blocked | Count::Passed | Count::DeniedByProxy => {
+                    ("internal-5d4f9bc7d8", "")
+                }
                 _ => ("service/web", proxy),
             };
             Series {
@@ -159,6 +163,30 @@ fn rejections_count_only_if_they_replace_successes() {
             confirmed(seed, &release(), from(5, usual, [10.0, 6.0, 0.0])),
             None
         );
+    }
+}
+
+#[test]
+fn rejections_are_a_denial_if_most_are_401_403_or_429_and_other_requests_succeed() {
+    let (refused, denied, denied_by_proxy) = (3, 8, 9);
+    let rates = |sort: usize, rate: f64| {
+        let mut rates = [0.0; 10];
+        (rates[0], rates[sort]) = (10.0 - rate, rate);
+        rates
+    };
+    let mut rerouted = release();
+    rerouted[0].change.object.kind = "Ingress".to_owned();
+    for (sort, rate, changes, expected) in [
+        (denied, 4.0, release(), true),
+        (denied_by_proxy, 4.0, rerouted, true),
+        (denied, 10.0, release(), false),
+        (refused, 4.0, release(), false),
+    ] {
+        for seed in 0..SEEDS {
+            let rates = from(5, rates(sort, 0.0), rates(sort, rate));
+            let (_, impact) = confirmed(seed, &changes, rates).unwrap();
+            assert_eq!(impact.is_denial, expected, "{sort} {rate} {impact:?}");
+        }
     }
 }
 
