@@ -50,6 +50,16 @@ impl Findings {
 
     /// Of two decisions about a release, the stronger one counts, and then the earlier one.
     pub(crate) fn add(&mut self, timeline: &Timeline, release: &Release, mut finding: Finding) {
+        let intended_until = release
+            .intended_for
+            .map(|span| release.arrival.at.plus(span));
+        if finding
+            .end
+            .as_ref()
+            .is_some_and(|end| Some(end.start) <= intended_until)
+        {
+            return;
+        }
         let migration = release.migrations.iter().find(|migration| {
             let class = finding.pods_fail_with;
             timeline.application.policy.downgrades.need_review()

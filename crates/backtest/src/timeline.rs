@@ -9,10 +9,12 @@ use regraft_model::deployer::NOT_BUILT;
 use regraft_model::packed::Packed;
 use regraft_model::version::{Version, VersionChange};
 use regraft_model::{
-    Application, ApplicationName, Object, ObjectKey, Revision, Severity, SourceTree, Timestamp,
-    TreeId, history,
+    Application, ApplicationName, Object, ObjectKey, Revision, Seconds, Severity, SourceTree,
+    Timestamp, TreeId, history,
 };
-use regraft_remedy::{Migration, PLAN_TRAILER, Revisions, dangers, migrations};
+use regraft_remedy::{
+    Migration, PLAN_TRAILER, Revisions, dangers, intended_effect, intended_for, migrations,
+};
 use regraft_repo::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,6 +46,8 @@ pub(crate) struct Release {
     pub(crate) commit: CommitDocument,
     /// Whether regraft made the commit.
     pub(crate) is_repair: bool,
+    /// For how long its author expects its effect, if the commit is marked as intended.
+    pub(crate) intended_for: Option<Seconds>,
     pub(crate) outline: Outline,
     /// The objects that the outline needs, until it is connected.
     objects: Packed,
@@ -116,6 +120,7 @@ impl Timelines {
             let is_repair = commit
                 .iter()
                 .any(|commit| commit.trailer(PLAN_TRAILER).is_some());
+            let intended_for = commit.as_ref().and_then(intended_for);
             let commit = commit.map_or_else(|| CommitDocument::unknown(at), CommitDocument::from);
             let rendered = regraft_render::manifests(&application, &files);
             let is_stand_in = rendered
@@ -145,6 +150,7 @@ impl Timelines {
                     Vec::from_iter(rendered.objects.into_iter().map(|found| found.object));
                 let older = Release {
                     is_repair,
+                    intended_for,
                     ..Release::new(commit, &objects, &files)
                 };
                 self.add_older(timeline, older, (&objects, &newer));
@@ -262,6 +268,7 @@ impl Release {
             danger: None,
             migrations: Vec::new(),
             is_repair: false,
+            intended_for: None,
             rollouts: Vec::new(),
         }
     }
@@ -302,12 +309,18 @@ impl Release {
                 ),
             )
         }));
-        self.danger = dangers(&revert)
+        let marked = self
+            .intended_for
+            .map(|_| "its author marked it as intended".to_owned());
+        let effect = intended_effect(&revert, &application.policy)
+            .map(|effect| format!("it {effect}, which looks intended"));
+        let danger = dangers(&revert)
             .first()
             .map(|danger| format!("its revert {danger}"));
         let release: Vec<&Object> = new.values().copied().collect();
         let earlier: Vec<&Object> = old.values().copied().collect();
         self.migrations = migrations(application, &revert, &release, &earlier);
+        self.danger = marked.or(danger).or(effect);
         let named = history::Release {
             changes: VersionChange::between(&older.running, &self.running),
             objects: revert

@@ -12,6 +12,8 @@ pub const PLAN_TRAILER: &str = "Regraft-Plan";
 pub const INCIDENT_TRAILER: &str = "Regraft-Incident";
 /// Trailer with the installation's id.
 pub const INSTALLATION_TRAILER: &str = "Regraft-Installation";
+/// Trailer with which an author says that the effect of a commit is intended. Its value may begin with a duration.
+pub const INTENDED_TRAILER: &str = "Regraft-Intended";
 /// Default prefix of proposal branches. The plan's id follows. [`crate::proposal::BranchTemplate`] sets another.
 pub const PROPOSAL_BRANCHES: &str = "regraft/";
 

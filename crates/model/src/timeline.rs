@@ -73,6 +73,10 @@ words! {
         Merging => "Merging",
         /// Another workload of the application fails too, and has to wait. regraft pages, and goes on.
         AlsoFails => "AlsoFails",
+        /// The failure is the effect of a commit that is marked as intended. That keeps pages back; since format 6, as the next.
+        Intended => "Intended",
+        /// The mark no longer covers the failure.
+        IntentOver => "IntentOver",
     }
 }
 
@@ -103,6 +107,8 @@ impl StepReason {
                     | NotInEffect
                     | InEffect
                     | Merging
+                    | Intended
+                    | IntentOver
             )
     }
 
@@ -231,7 +237,8 @@ mod tests {
     fn the_stored_words_of_reasons_stay() {
         let stored = "Opened ClusterJoined ExecutorChanged Diagnosed Experiment Waiting WouldAct Silenced Unsilenced StormHold \
             StormOver Proposing Proposed Approved ApprovalBlocked ReviewTimedOut Planned LockGranted PushRefused Replanned \
-            Committed NextRung Vetoed Acknowledged Retried Paged NotInEffect Stalled InEffect MadeWorse Merging AlsoFails";
+            Committed NextRung Vetoed Acknowledged Retried Paged NotInEffect Stalled InEffect MadeWorse Merging AlsoFails \
+            Intended IntentOver";
         let reasons = stored.split(' ').map(StepReason::parse);
         assert_eq!(Option::from_iter(reasons), Some(StepReason::ALL.to_vec()));
     }

@@ -4,10 +4,11 @@
 //! Silences and storms keep an incident open for a week at most (I8).
 
 use crate::StepReason::{
-    self, AlsoFails, ApprovalBlocked, Approved, Committed, InEffect, MadeWorse, NotInEffect, Paged,
-    Proposed, Silenced, Stalled, StormHold, StormOver, Unsilenced,
+    self, AlsoFails, ApprovalBlocked, Approved, Committed, InEffect, Intended, IntentOver,
+    MadeWorse, NotInEffect, Paged, Proposed, Silenced, Stalled, StormHold, StormOver, Unsilenced,
 };
-use crate::{Incident, Phase, Policy, Seconds, Step, Timestamp};
+use crate::plan::Answer;
+use crate::{Guard, GuardResult, Incident, Phase, Policy, Seconds, Step, Timestamp};
 
 /// How long a plan may take to get its lock and push its commit. A lock is free within seconds, and a remote that
 /// stays down for this long needs a person.
@@ -45,6 +46,7 @@ pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
     };
     let moved = moved
         .max(approval_deadline(incident, policy))
+        .max(intent_deadline(incident, policy))
         .max(storm_deadline(incident, policy));
     moved.unwrap_or_default().max(incident.deadline)
 }
@@ -61,6 +63,38 @@ pub fn was_silenced(incident: &Incident) -> bool {
     incident.step_in_force(Silenced, Unsilenced).is_some()
 }
 
+/// Until when an incident waits without a page, because its failure is the effect of a commit that is marked as intended.
+#[must_use]
+pub fn intended_until(incident: &Incident) -> Option<Timestamp> {
+    let is_waiting = incident.phase == Phase::Open && was_intended(incident);
+    end_of_intent(&incident.guards).filter(|_| is_waiting)
+}
+
+/// Whether such a wait began and has not ended, in any phase.
+#[must_use]
+pub fn was_intended(incident: &Incident) -> bool {
+    incident.step_in_force(Intended, IntentOver).is_some()
+}
+
+/// The end of such a wait in the results of a decision. The guard Veto waits for nothing else.
+#[must_use]
+pub fn end_of_intent(guards: &[GuardResult]) -> Option<Timestamp> {
+    guards
+        .iter()
+        .find_map(|result| match (result.guard, result.answer) {
+            (Guard::Veto, Answer::Wait(until)) => Some(until),
+            _ => None,
+        })
+}
+
+/// The decision after such a wait has the time of a first one.
+fn intent_deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
+    let over = incident.newest_step(IntentOver).map(|step| step.at);
+    let end = intended_until(incident).max(over)?;
+    matches!(incident.phase, Phase::Open | Phase::Planned | Phase::Locked)
+        .then(|| end.plus(open_timeout(policy)))
+}
+
 /// Whether an open incident needs a person: it has paged, a storm keeps it from a decision, or regraft cannot carry out its
 /// approval.
 #[must_use]
@@ -73,7 +107,8 @@ pub fn is_blocked(incident: &Incident) -> bool {
 #[must_use]
 pub fn standing_page(incident: &Incident) -> Option<&Step> {
     let steps = incident.steps.iter().rev();
-    let mut steps = steps.take_while(|step| incident.is_open() && !step.is(Approved));
+    let mut steps =
+        steps.take_while(|step| incident.is_open() && !step.is(Approved) && !step.is(IntentOver));
     let pages = [Paged, Stalled, MadeWorse, AlsoFails];
     steps.find(|step| pages.into_iter().any(|reason| step.is(reason)))
 }

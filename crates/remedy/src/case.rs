@@ -12,7 +12,7 @@ use regraft_model::git::History;
 use regraft_model::plan::Rejected;
 use regraft_model::{
     Application, ApplicationName, Commit, Edit, Fleet, GuardResult, Incident, Plan, PlanId,
-    Revision, SourceTree, TargetKey, Timestamp, TreeId,
+    Revision, SourceTree, StepReason, TargetKey, Timestamp, TreeId,
 };
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,6 +79,8 @@ impl Case<'_> {
             None => self.incident.opened_at,
         };
         let released = storm_ended_at(self.incident).unwrap_or_default();
+        let intent_over = self.incident.newest_step(StepReason::IntentOver);
+        let released = intent_over.map_or(released, |step| step.at.max(released));
         began.max(released).plus(policy.rollout_wait)
     }
 

@@ -27,6 +27,7 @@ pub fn disposition(assessment: &Assessment, playbook: &Playbook) -> Disposition 
         (_, Culprit::Replaced) => return Superseded(None),
         (Owner::TakenOver(other), _) => return Superseded(Some(other.clone())),
         (Owner::AlreadyPaged(other), _) => return Page(PageReason::AlreadyPaged(other.clone())),
+        (_, Culprit::Intended(pending)) => return Wait(pending.clone()),
         (Owner::Other(pending), _) | (Owner::This, Culprit::Unclear(pending)) => {
             return wait_or_page(pending);
         }
@@ -88,6 +89,8 @@ pub enum Owner {
 pub enum Culprit {
     /// Commits of the incident's application.
     Commit(Suspect),
+    /// A commit whose author has marked it as intended, until the mark expires.
+    Intended(Pending),
     /// A commit was the suspect, and a newer one has replaced it.
     Replaced,
     /// It is too early to say.

@@ -30,6 +30,7 @@ mod hindsight;
 mod history;
 mod hooks;
 mod hunks;
+mod intent;
 mod ladder;
 mod later_commits;
 mod message;
@@ -80,6 +81,7 @@ pub use guards::{
 };
 pub use hindsight::{done_by_hand, grade, is_verified};
 pub use hooks::hooks_not_undone;
+pub use intent::{intended_effect, intended_for};
 pub use ladder::{left_standing, owed};
 pub use message::notes::notes;
 pub use message::rollback::suspect_url;

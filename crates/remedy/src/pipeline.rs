@@ -57,6 +57,7 @@ impl<'a> Change<'a> {
             format!("the repair is only a partial revert, because a dry run of the full revert is refused in {refusal}")
         });
         let risks = [
+            crate::intent::objection(case, states, revert),
             refused,
             crate::downgrade::one_way(case, revert),
             in_use.map(|key| {

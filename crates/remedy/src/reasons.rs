@@ -71,14 +71,18 @@ impl Pending {
         }
     }
 
-    /// The wait as a result of the guard Evidence.
+    /// The wait as a result of the guard Evidence, or of the guard Veto if an author has asked for it.
     pub(crate) fn guard_result(&self) -> GuardResult {
         let answer = if self.is_overdue {
             Answer::Refused
         } else {
             Answer::Wait(self.until)
         };
-        guards::result(Guard::Evidence, answer, self.reason.to_string())
+        let guard = match self.reason {
+            WaitReason::Intended(_) | WaitReason::IntendedElsewhere(_) => Guard::Veto,
+            _ => Guard::Evidence,
+        };
+        guards::result(guard, answer, self.reason.to_string())
     }
 }
 
@@ -115,6 +119,10 @@ pub enum WaitReason {
     CoincidingFailure(String),
     /// No cluster says whether the failure has outlasted a revert.
     NoReport,
+    /// The author of this commit has marked it as intended. None while the evidence names no commit.
+    Intended(Option<Revision>),
+    /// The failure follows from such a commit, which this other incident is about.
+    IntendedElsewhere(IncidentId),
 }
 
 impl fmt::Display for WaitReason {
@@ -155,6 +163,20 @@ impl fmt::Display for WaitReason {
             Self::ClustersUnseen(names) => write!(f, "regraft cannot see {names}"),
             Self::CoincidingFailure(workload) => {
                 write!(f, "{workload} began to fail at about the same time")
+            }
+            Self::Intended(Some(commit)) => {
+                write!(
+                    f,
+                    "the author of commit {} marked it as intended",
+                    commit.short()
+                )
+            }
+            Self::Intended(None) => f.write_str("the author of the commit marked it as intended"),
+            Self::IntendedElsewhere(id) => {
+                write!(
+                    f,
+                    "the failure follows from the intended change in incident {id}"
+                )
             }
             Self::NoReport => {
                 f.write_str("no cluster has reported yet whether the failure continues")

@@ -1,5 +1,6 @@
 //! Phase Open: turns evidence into a plan.
 
+use super::intended::follow_mark;
 use super::propose::{branch_for, propose_if_push_refused};
 use super::review::keep_approval;
 use super::storm::is_storm_wait;
@@ -80,6 +81,9 @@ impl Remediation {
 
     pub(super) fn follow(&mut self, step: &mut Step<'_>, decision: Decision) -> Option<Transition> {
         if let ControlFlow::Break(instead) = step.hold_back(&decision) {
+            return instead;
+        }
+        if let ControlFlow::Break(instead) = follow_mark(step, &decision) {
             return instead;
         }
         let incident = step.incident;

@@ -50,7 +50,8 @@ impl Step<'_> {
         let (tool, commit, obstacle) = (found.tool, commit.short(), self.deployer_obstacle());
         let until = incident
             .opened_at
-            .plus(self.application.policy.rollout_wait);
+            .plus(self.application.policy.rollout_wait)
+            .max(regraft_model::waiting::intended_until(incident).unwrap_or_default());
         if needs_person || self.now >= until {
             let message =
                 format!("{commit} may be the fix, but {tool} has not applied it{obstacle}");

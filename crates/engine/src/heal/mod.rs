@@ -16,6 +16,7 @@ mod commit;
 mod decide;
 mod deployer;
 mod history;
+mod intended;
 mod ladder;
 mod lost_push;
 mod merge;

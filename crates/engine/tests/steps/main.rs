@@ -24,6 +24,7 @@ mod fullness;
 mod hands_off;
 mod health_checks;
 mod history;
+mod intended;
 mod kept;
 mod kinds;
 mod ladder;

@@ -258,16 +258,6 @@ fn a_verified_change_expires_without_a_report() {
 }
 
 #[test]
-fn a_commit_that_takes_all_replicas_of_a_callee_is_reverted() {
-    let mut shop = Storefront::open();
-    shop.commit(
-        "payment",
-        manifest("payment", "1").replace("replicas: 2", "replicas: 0"),
-    );
-    check_reverted(&mut shop, "payment");
-}
-
-#[test]
 fn a_fault_outside_git_pages_once_and_a_release_beside_the_path_stays() {
     let mut shop = Storefront::open();
     shop.commit("payment", manifest("payment", "2"));

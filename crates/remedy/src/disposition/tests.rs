@@ -60,6 +60,10 @@ fn situations() -> Vec<(&'static str, Assessment)> {
             owned_by(Owner::AlreadyPaged(other())),
         ),
         (
+            "The failure is the effect of a commit that is [marked as intended](intended-changes.md#mark-a-commit-as-intended), and the mark has not expired.",
+            Assessment::new(Culprit::Intended(pending(WaitReason::Intended(None)))),
+        ),
+        (
             "Another incident is working on the same failure.",
             owned_by(Owner::Other(pending(WaitReason::OtherIncident(other())))),
         ),

@@ -6,6 +6,7 @@ use super::accusation::Accusation;
 use super::attempted_fix::{awaited_fix, inseparable_fix};
 use super::blame::failing_workloads;
 use super::doubts::{self, cause_elsewhere, coinciding_failure, unconfirmed_coinciding_failure};
+use super::intended::wait_for_mark;
 use super::ownership::{is_about, owner_of_outage};
 use super::siblings::fails_with_sibling;
 use super::{Outage, current, diagnose, external_cause, findings, outages};
@@ -24,11 +25,15 @@ const STRONG: Ratio = Ratio::percent(2000);
 
 /// Assesses an incident about a failure.
 pub(crate) fn assess(case: &Case<'_>) -> Assessment {
-    if case.incident.is_outage() {
+    let mut assessment = if case.incident.is_outage() {
         assess_outage(case)
     } else {
         Assessment::new(culprit_of_pods(case))
+    };
+    if let Some(pending) = wait_for_mark(case, &assessment.culprit) {
+        assessment.culprit = Culprit::Intended(pending);
     }
+    assessment
 }
 
 fn culprit_of_pods(case: &Case<'_>) -> Culprit {

@@ -10,6 +10,7 @@ use crate::ladder::owed;
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
+use regraft_model::waiting::was_intended;
 use regraft_model::{
     ApplicationName, ClusterName, Finding, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
     TargetKey, Timestamp,
@@ -126,8 +127,11 @@ impl Outage {
         let incidents =
             Vec::from_iter(incidents.filter(|incident| !self.came_after_page(incident)));
         // Only an open incident can page, so no wait for metrics may outlast that moment.
-        let may_wait =
-            !self.is_overdue(now) || incidents.iter().any(|incident| self.was_paged_by(incident));
+        let is_known = |incident: &&Incident| {
+            self.was_paged_by(incident)
+                || (was_intended(incident) && self.has_just_ended(incident, now))
+        };
+        let may_wait = !self.is_overdue(now) || incidents.iter().any(is_known);
         if !is_due
             || (may_wait && (self.awaits_other_incident(now) || self.pending_fix(now).is_some()))
         {

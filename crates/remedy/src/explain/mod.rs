@@ -21,6 +21,7 @@ mod experiment;
 mod finding;
 mod graph;
 mod incidents;
+mod intended;
 mod last_working;
 mod latency;
 mod odds;

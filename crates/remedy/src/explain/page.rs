@@ -1,6 +1,7 @@
 //! Words the page for a fault, with its cause and the next action, unless another incident speaks for that fault.
 
 use super::diagnosis::named;
+use super::intended::wait_of_victim;
 use super::ownership::{awaits_callee, covering_incident, owner_of_outage_behind};
 use super::{diagnose, in_words};
 use crate::actions::runbook;
@@ -92,6 +93,12 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
     else {
         return decision;
     };
+    if let Some(pending) = wait_of_victim(case) {
+        let mut guards = guards;
+        guards.retain(|result| result.answer == Answer::Passed && result.guard != Guard::Veto);
+        guards.push(pending.guard_result());
+        return held_back(guards);
+    }
     match owner_of_outage_behind(case) {
         Some(Owner::Other(Pending { reason, .. })) => {
             return wait(case, reason.to_string(), guards);

@@ -9,6 +9,7 @@ mod checker;
 mod decision;
 mod edits;
 mod guards;
+mod intent;
 mod later_commits;
 mod messages;
 mod outcomes;

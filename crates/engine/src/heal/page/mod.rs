@@ -13,7 +13,9 @@ use crate::alerts::HoldKind;
 use crate::assess::recovered_since;
 use crate::{Bug, Facts, Level, Outbox};
 use regraft_model::incident::OutcomeKind;
-use regraft_model::waiting::{MAX_SUFFERING, can_page, is_blocked, is_silenced, standing_page};
+use regraft_model::waiting::{
+    MAX_SUFFERING, can_page, intended_until, is_blocked, is_silenced, standing_page,
+};
 use regraft_model::{
     Finding, Incident, Mode, Phase, Plan, Seconds, SignalClass, StepReason, Timestamp, Trouble,
 };
@@ -32,13 +34,17 @@ impl Remediation {
         let pager = Pager { step };
         let page = self
             .page_for_fault(&pager)
-            .or_else(|| pager.page_for_next_failure());
+            .or_else(|| pager.page_for_next_failure())
+            .or_else(|| pager.page_for_unintended_outage());
         page.filter(|_| pager.may_page())
     }
 
     fn page_for_fault(&mut self, pager: &Pager<'_>) -> Option<Transition> {
         let step = pager.step;
         let (now, incident) = (step.now, step.incident);
+        if intended_until(incident).is_some_and(|until| now < until.plus(MAX_IDLE)) {
+            return None;
+        }
         let is_idle = incident.phase != Phase::Committed
             && incident.class.signal().is_none()
             && pager.is_confirmed();
@@ -49,9 +55,10 @@ impl Remediation {
             incident.opened_at
         };
         self.idle_since = is_idle.then(|| self.idle_since.unwrap_or(first));
-        // The end of a silence starts a new decision.
-        let unsilenced = incident.newest_step(StepReason::Unsilenced);
-        let start = unsilenced.map_or(incident.opened_at, |step| step.at);
+        // The end of a silence, or of a mark as intended, starts a new decision.
+        let ends = [StepReason::Unsilenced, StepReason::IntentOver].into_iter();
+        let ends = ends.filter_map(|reason| incident.newest_step(reason));
+        let start = ends.map(|step| step.at).max().unwrap_or(incident.opened_at);
         let is_unrelieved = incident.phase == Phase::Committed
             && matches!(&self.phase, PhaseState::Committed(verification) if verification.is_unrelieved);
         let is_due = self

@@ -4,7 +4,7 @@
 
 use super::{MAX_IDLE, Pager};
 use crate::heal::waiting_step;
-use regraft_model::waiting::is_held_by_storm;
+use regraft_model::waiting::{intended_until, is_held_by_storm};
 use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason};
 use regraft_state::command::Transition;
 
@@ -14,7 +14,8 @@ impl Pager<'_> {
         let incident = self.step.incident;
         // Before its first page, a waiting incident pages by its own clock.
         let is_occupied = matches!(incident.phase, Phase::Proposed | Phase::Committed)
-            || incident.has_paged_since(incident.opened_at);
+            || incident.has_paged_since(incident.opened_at)
+            || intended_until(incident).is_some();
         if !is_occupied || incident.class.signal().is_some() || is_held_by_storm(incident) {
             return None;
         }
@@ -33,6 +34,34 @@ impl Pager<'_> {
             .step
             .wait_for("the end of this incident", reason)
             .way_out(format!("commit a fix for {}", workload.name));
+        Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
+    }
+
+    /// The page for a later outage that no commit explains. It gets no incident if it shares a caller with an intended one.
+    pub(super) fn page_for_unintended_outage(&self) -> Option<Transition> {
+        let incident = self.step.incident;
+        intended_until(incident)?;
+        let outage = self.outages().find(|outage| {
+            let mut incidents = self.step.state.incidents.values();
+            outage.is_confirmed()
+                && outage.origin.impact.since > incident.opened_at
+                && outage.accused().is_none()
+                && !incidents.any(|other| {
+                    let handles_it = other.id != incident.id
+                        && other.is_open()
+                        && intended_until(other).is_none()
+                        && outage.concerns(other);
+                    handles_it || outage.was_paged_by(other)
+                })
+        })?;
+        let reason = format!(
+            "{} also fails in {} ({}), and the intended change does not explain that",
+            outage.origin.workload.qualified_name(),
+            outage.cluster,
+            outage.origin.impact.evidence
+        );
+        let way_out = format!("start with the logs of {}", outage.origin.workload.name);
+        let wait = self.step.wait_for("a person", reason).way_out(way_out);
         Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
     }
 
@@ -63,7 +92,11 @@ fn covers(incident: &Incident, finding: &Finding) -> bool {
     };
     let mut known = incident.targets.values().flatten();
     let mut reverts = incident.plan.iter().map(|plan| plan.undoes());
+    // The finding of an outage names the object that the intended change has stopped.
+    let mut stopped = incident.targets.values().flatten();
     known.any(|known| {
         known.failing() == workload || known.outage_has(workload) || is_callee(known.failing())
-    }) || reverts.any(|revert| revert.suspect_inputs.contains_key(&workload.to_string()))
+    }) || (intended_until(incident).is_some()
+        && stopped.any(|known| is_callee(&known.symptom.workload)))
+        || reverts.any(|revert| revert.suspect_inputs.contains_key(&workload.to_string()))
 }
