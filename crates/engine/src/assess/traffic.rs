@@ -189,7 +189,10 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     let Some((impact, application)) = service.impact.as_mut().zip(target.application()) else {
         return;
     };
-    impact.is_denial &= target.state.supports(crate::Feature::Intent);
+    if !target.state.supports(crate::Feature::Intent) {
+        // Older members know only this reason to propose the revert.
+        impact.is_uncertain |= std::mem::take(&mut impact.is_denial);
+    }
     let earlier = known.and_then(|known| known.impact.as_ref());
     continue_from(impact, earlier, lag(&application.policy, target.interval()));
 }

@@ -35,6 +35,8 @@ pub(super) struct Decisions {
     pub(super) escalated_for: Option<String>,
     /// Since when the evidence has spoken against the incident's proposal.
     pub(super) cleared_since: Option<Timestamp>,
+    /// Since when it has sufficed for a push.
+    pub(super) pushable_since: Option<Timestamp>,
     /// The last step recorded a diagnosis, so the next one decides.
     diagnosis_recorded: bool,
 }

@@ -30,6 +30,18 @@ pub(super) fn follow_mark(step: &Step<'_>, decision: &Decision) -> ControlFlow<O
         let is_new = intended_until(incident) != Some(until) || !step.shows(&wait);
         return ControlFlow::Break(is_new.then(|| waiting_step(Intended, wait, guards.clone())));
     }
+    let is_paused = |guards: &[GuardResult]| {
+        let mut objections = guards
+            .iter()
+            .filter(|result| result.answer != Answer::Passed);
+        objections.any(|result| matches!(result.guard, Guard::Suspended | Guard::Frozen))
+    };
+    // A pause of healing says nothing about the mark.
+    if intended_until(incident).is_some_and(|until| step.now < until)
+        && matches!(decision, Decision::Wait { guards, .. } if is_paused(guards))
+    {
+        return ControlFlow::Break(None);
+    }
     let goes_on = match decision {
         Decision::Act(_) | Decision::Wait { .. } | Decision::Escalate { .. } => true,
         // An incident that ends with its mark in force gives the callers time to recover.

@@ -7,18 +7,26 @@ use super::commit::replan;
 use super::propose::propose_if_push_refused;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, end};
 use regraft_model::git::History;
+use regraft_model::impact::ImpactKind;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
-use regraft_model::{BranchName, Class, Guard, Incident, Plan, Remedy, Timestamp};
+use regraft_model::{
+    BranchName, Class, FailureClass, Guard, Incident, Plan, Remedy, Seconds, Timestamp,
+};
 use regraft_remedy::{Decision, evidence_against_proposal, owed};
 use regraft_state::command::Transition;
+
+/// Evidence that has sufficed for two scrapes and a read is no flicker.
+const STEADY: Seconds = Seconds(45);
+/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
+const RESTARTS_WITHIN: Seconds = Seconds(330);
 
 impl Remediation {
     pub(super) fn reconsider(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
         let incident = step.incident;
         let is_revert = matches!(incident.class, Class::Failure(_)) && owed(incident).is_none();
         let is_queued = incident.is_queued();
-        let may_be_pushed = is_revert && lacks_only_evidence(incident);
+        let may_be_pushed = is_revert && lacks_only_evidence(step);
         let may_change = is_queued || may_be_pushed || plan.action.subject().is_some();
         if step.now < self.decisions.next_at || !(is_revert || may_change) {
             return None;
@@ -31,11 +39,21 @@ impl Remediation {
         if !may_change {
             return None;
         }
-        match self.decide_admitted(step, &history)? {
+        let decision = self.decide_admitted(step, &history)?;
+        let is_push = matches!(&decision, Decision::Act(newer) if newer.delivery == Delivery::Push);
+        let pushable_since = &mut self.decisions.pushable_since;
+        match decision {
+            Decision::Try(_) => {}
+            _ if is_push => *pushable_since = pushable_since.or(Some(step.now)),
+            _ => *pushable_since = None,
+        }
+        let has_sufficed =
+            pushable_since.is_some_and(|since| step.now >= since.plus(proof_time(step)));
+        match decision {
             Decision::Try(edits) => self.request_trial(step, edits),
             Decision::Act(newer) if step.alert_hold(Some(&newer)).is_some() => None,
             decision if is_queued => self.step_queued(step, plan, decision),
-            Decision::Act(newer) if may_be_pushed && newer.delivery == Delivery::Push => {
+            Decision::Act(newer) if may_be_pushed && has_sufficed => {
                 self.push_proposal(step, plan, newer)
             }
             Decision::Act(newer) if moves_other_weights(plan, &newer) => {
@@ -91,18 +109,48 @@ pub(super) fn unanswered_branch(incident: &Incident, plan: &Plan) -> Option<Bran
 }
 
 /// Whether a proposal waits for a person only because the evidence did not suffice. Any other reason is one of safety.
-fn lacks_only_evidence(incident: &Incident) -> bool {
+fn lacks_only_evidence(step: &Step<'_>) -> bool {
+    let (incident, application) = (step.incident, step.application);
+    // A quiet minute hides the requests that still succeed beside the denied ones.
+    let may_be_meant = application.policy.denials.need_review()
+        && incident.outages().any(|(_, blame)| blame.impact.is_denial);
+    // A cluster that was healthy with the release does not stop counting when regraft loses sight of it.
+    let fails_everywhere = step.fleet().is_some_and(|fleet| {
+        let mut clusters = fleet.active_clusters(application);
+        clusters.all(|cluster| incident.targets.contains_key(cluster))
+    });
     let objections = incident.guards.iter();
     let mut objections = objections
         .filter(|result| result.answer != Answer::Passed && !result.guard.is_limit())
         .peekable();
-    objections.peek().is_some()
-        && objections.all(|result| {
-            matches!(
-                result.guard,
-                Guard::Evidence | Guard::Playbook | Guard::PartialFailure
-            )
+    !may_be_meant
+        && objections.peek().is_some()
+        && objections.all(|result| match result.guard {
+            Guard::Evidence | Guard::Playbook => true,
+            Guard::PartialFailure => fails_everywhere,
+            _ => false,
         })
+}
+
+/// How long the evidence has to suffice before regraft pushes a proposal. A doubt also goes when somebody cures the real cause, and
+/// the symptom outlasts that cure: rates lag, and crashed pods wait for their restart.
+fn proof_time(step: &Step<'_>) -> Seconds {
+    let incident = step.incident;
+    // Git proves that cause, and only the harm was in doubt.
+    if incident.class == FailureClass::NoEndpoints.into() {
+        return Seconds(0);
+    }
+    let of_outages = incident.outages().map(|(cluster, blame)| {
+        let (since, lag) = (blame.impact.since, blame.impact.lag);
+        let mut applies = step
+            .state
+            .statuses_in(cluster)
+            .filter_map(|status| Some(status.applied.as_ref()?.at));
+        let may_be_cured = blame.impact.kind == ImpactKind::Pods
+            || applies.any(|at| since < at && step.now < at.plus(lag));
+        if may_be_cured { lag } else { STEADY }
+    });
+    of_outages.max().unwrap_or(RESTARTS_WITHIN)
 }
 
 /// Whether a merge of the proposal could send requests to a backend that fails by now.

@@ -25,7 +25,7 @@ fn with_two_suspects() -> (Storefront, &'static str) {
 fn rule_out(shop: &mut Storefront, rival: &str) {
     shop.locked.push("payment");
     shop.commit(rival, manifest(rival, "1"));
-    shop.pass(420);
+    shop.pass(480);
 }
 
 fn pushes_to_main(shop: &Storefront) -> usize {
@@ -42,6 +42,15 @@ fn a_proposal_is_pushed_once_its_rival_is_ruled_out() {
     assert_eq!(pushes_to_main(&shop), 0, "time alone is no evidence");
     rule_out(&mut shop, rival);
     assert_eq!(pushes_to_main(&shop), 1, "{:#?}", shop.incidents());
+}
+
+#[test]
+fn a_proposal_is_not_pushed_while_rates_outlast_a_persons_revert_of_its_rival() {
+    let (mut shop, rival) = with_two_suspects();
+    shop.commit("payment", manifest("payment", "1"));
+    shop.pass(1200);
+    assert_eq!((rival, pushes_to_main(&shop)), ("payment", 0));
+    assert_eq!(shop.file("cart"), manifest("cart", "2"));
 }
 
 #[test]

@@ -80,6 +80,9 @@ fn accused_change(case: &Case<'_>, outage: &Outage) -> Culprit {
     if let Some(fix) = fix.or_else(|| possible_revert(case, outage)) {
         return unclear(WaitReason::PossibleFix(Some(fix.clone())));
     }
+    if outage.may_be_aftermath(case.now) {
+        return unclear(WaitReason::NotConfirmed);
+    }
     let accusation = outage.accusation();
     let Some(accusation) = accusation.filter(|found| is_recorded(case, outage, found)) else {
         return unclear(WaitReason::NewSuspect);

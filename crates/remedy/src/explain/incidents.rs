@@ -133,6 +133,7 @@ impl Outage {
         };
         let may_wait = !self.is_overdue(now) || incidents.iter().any(is_known);
         if !is_due
+            || (may_wait && self.may_be_aftermath(now))
             || (may_wait && (self.awaits_other_incident(now) || self.pending_fix(now).is_some()))
         {
             return Vec::new();
@@ -257,6 +258,12 @@ impl Outage {
             && !self.is_newer_than_repair_of(incident)
             && !(helped_in_part && incident.is_outage())
             && subjects.any(|key| self.is_at_root(key) || self.is_below(key))
+    }
+
+    /// Whether it may still be the end of a callee's failure, although a newer release is its prime suspect.
+    pub(super) fn may_be_aftermath(&self, now: Timestamp) -> bool {
+        let prime = self.prime_suspect();
+        prime.is_some_and(|suspect| Some(now) < suspect.provable_from)
     }
 
     /// Whether it is a second fault: its prime suspect came after an incident had repaired a service below its origin.

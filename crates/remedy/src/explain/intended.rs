@@ -3,6 +3,7 @@
 //! Guarantees: no wait outlasts the mark by more than [`RECOVERY`]. The mark counts from the arrival of the commit, or from an
 //! earlier start of the failure, and never by the committer's clock.
 
+use super::suspects::SYNC;
 use super::victims::is_callee;
 use super::{diagnose, findings, outages};
 use crate::case::Case;
@@ -11,6 +12,7 @@ use crate::guards::status;
 use crate::history::InputHistory;
 use crate::intent::intended_for;
 use crate::reasons::{Pending, WaitReason};
+use crate::storm::failing_since;
 use regraft_model::finding::Change;
 use regraft_model::waiting::{intended_until, was_intended};
 use regraft_model::{Commit, Incident, Observation, Seconds, Timestamp};
@@ -41,7 +43,8 @@ fn of_suspect(case: &Case<'_>, suspect: &Suspect) -> Option<Pending> {
     let index = commits.iter().rposition(|commit| is_marked(commit))?;
     let marked = commits[index];
     let mut doubts = suspect.doubts.iter();
-    let follows_failure = doubts.any(|doubt| doubt.observation == Observation::PossibleFix);
+    let follows_failure = doubts.any(|doubt| doubt.observation == Observation::PossibleFix)
+        || arrived_after_failure(case, marked);
     if follows_failure && !is_marked(commits[0]) {
         // A mark does not cover the failure of an earlier commit.
         return None;
@@ -54,6 +57,17 @@ fn of_suspect(case: &Case<'_>, suspect: &Suspect) -> Option<Pending> {
     }
     let reason = WaitReason::Intended(Some(marked.revision.clone()));
     Some(Pending::until(until, reason))
+}
+
+/// Whether any failure of the incident had begun when a commit reached its cluster.
+fn arrived_after_failure(case: &Case<'_>, commit: &Commit) -> bool {
+    findings(case).any(|(cluster, finding)| {
+        let statuses = status(case, cluster).into_iter();
+        let mut changes = statuses.flat_map(|status| &status.traffic.changes);
+        changes.any(|change| {
+            change.revision == commit.revision && change.at > failing_since(finding).plus(SYNC)
+        })
+    })
 }
 
 /// The earliest time that is known of a commit's arrival or of the failure.

@@ -25,7 +25,7 @@ const RECONNECT: Seconds = Seconds(10);
 /// Few requests may date an onset too early by this time.
 const ONSET_ERROR: Seconds = Seconds(10);
 /// A sync may end this long after its first write.
-const SYNC: Seconds = Seconds(20);
+pub(super) const SYNC: Seconds = Seconds(20);
 
 /// The changes of one application that reached one service in the same way.
 #[derive(Clone, Debug)]
@@ -40,6 +40,8 @@ pub(super) struct RankedChange {
     pub(super) restores: Option<AppliedInputs>,
     /// The newest change of its service, if it came after the impact began.
     pub(super) later: Option<ObjectChange>,
+    /// When metrics can first tell its harm from the end of a callee's failure.
+    pub(super) provable_from: Option<Timestamp>,
 }
 
 /// The suspects of an outage, the likeliest first.
@@ -81,7 +83,8 @@ pub(super) fn rank<'a>(
             let Some((service, tie, mut odds)) = path.weigh(status, change) else {
                 continue;
             };
-            match repaired_callee(change, outage, &incidents) {
+            let repaired = repaired_callee(change, outage, &incidents);
+            match repaired {
                 Some(callee) => odds.add_about(DuringRepair, &callee.qualified_name()),
                 None => weigh_time(&mut odds, change, outage, restarted_at),
             }
@@ -96,7 +99,10 @@ pub(super) fn rank<'a>(
             if change.object.reaches_pods() && status.has_bad_version_from(change) {
                 odds.add(BadVersion);
             }
-            let suspect = RankedChange::of(status, change, odds, outage);
+            let suspect = RankedChange {
+                provable_from: repaired.map(|callee| provable_from(change, callee, outage, graph)),
+                ..RankedChange::of(status, change, odds, outage)
+            };
             let known = found.entry((
                 application,
                 service,
@@ -202,6 +208,21 @@ fn repaired_callee<'a>(
     let findings = repairs.flat_map(|incident| incident.targets.get(&outage.cluster));
     let mut repaired = findings.flatten().map(Finding::failing);
     repaired.find(|workload| outage.is_below(workload))
+}
+
+/// When the errors that a repaired callee has caused are out of the metrics. Counts show that far sooner than rates.
+fn provable_from(
+    change: &ObjectChange,
+    callee: &ObjectKey,
+    outage: &Outage,
+    graph: &Graph<'_>,
+) -> Timestamp {
+    let onset = outage.onset();
+    let node = graph.nodes.get(&callee.qualified_name());
+    let well_since = node.and_then(|node| node.status.is_well_since());
+    let since = well_since.map_or(change.at.plus(onset.lag), |at| at.max(change.at));
+    let divisor = if onset.has_dated_errors() { 2 } else { 1 };
+    since.plus(Seconds(onset.lag.0 / divisor))
 }
 
 fn may_have_come_before(
@@ -327,12 +348,14 @@ impl RankedChange {
                 .cloned()
                 .or_else(|| before_impact(status, change, outage.onset())),
             later: later.cloned(),
+            provable_from: None,
         }
     }
 
     /// Takes in another change of the same service. A workload stands for the settings that changed with it.
     fn add(&mut self, other: Self) {
         self.changes.extend(other.changes);
+        self.provable_from = self.provable_from.max(other.provable_from);
         let later = self.later.take().into_iter().chain(other.later);
         self.later = later.max_by_key(|change| change.at);
         let rank =

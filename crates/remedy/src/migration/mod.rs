@@ -190,7 +190,7 @@ fn migrations_in(runner: &Object, downgraded: &Object, release: &[&Object]) -> V
 fn keeps_its_program(running: &Object, restored: &Object, container: &str) -> bool {
     let mut named = containers(running).filter(|found| name(found) == container);
     named.any(|found| {
-        let mut programs = running.pod_list("containers").iter();
+        let mut programs = restored.pod_list("containers").iter();
         containers(restored).any(|old| old == found)
             && programs.any(|program| image(program) == image(found))
     })

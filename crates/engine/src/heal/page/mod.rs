@@ -66,7 +66,13 @@ impl Remediation {
             .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
             || is_unrelieved
             || (pager.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
-        if !is_due || pager.has_paged() || step.state.is_planted(Bug::SilentWait) {
+        // A person who has approved a proposal believes that it helps.
+        let is_news = if is_unrelieved && incident.newest_step(StepReason::Proposed).is_some() {
+            standing_page(incident).is_none()
+        } else {
+            !pager.has_paged()
+        };
+        if !(is_due && is_news) || step.state.is_planted(Bug::SilentWait) {
             return None;
         }
         if incident.phase == Phase::Open && self.with_case(step, &step.empty_history(), is_covered)

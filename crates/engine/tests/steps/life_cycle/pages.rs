@@ -85,7 +85,7 @@ fn a_callers_bad_release_just_after_the_revert_of_its_callee_gets_its_own_incide
             shop.pass(pause_s);
             shop.commit("api", manifest("api", "flaky"));
             let to_incident = shop.seconds_until(|shop| !shop.incidents_of("api").is_empty());
-            let limit_s = if shop.has_counters { 150 } else { 300 };
+            let limit_s = if shop.has_counters { 180 } else { 330 };
             assert!(to_incident <= limit_s, "{pause_s} s: {to_incident} s");
             shop.pass(1500);
             let seen = format!("{pause_s} s: {:#?}", shop.incidents());
@@ -95,6 +95,23 @@ fn a_callers_bad_release_just_after_the_revert_of_its_callee_gets_its_own_incide
                 "{seen}"
             );
             assert_eq!(shop.file("api"), manifest("api", "1"));
+        }
+    }
+}
+
+#[test]
+fn a_callers_good_release_just_after_the_revert_of_its_callee_stays() {
+    for open in [Storefront::open, Storefront::with_counters] {
+        for pause_s in [0, 10, 60] {
+            let mut shop = open();
+            shop.crashing_images.push("cart:2");
+            shop.commit("cart", manifest("cart", "2"));
+            shop.seconds_until(|shop| !shop.git.pushes().is_empty());
+            shop.pass(pause_s);
+            shop.commit("api", manifest("api", "2"));
+            shop.pass(1200);
+            assert_eq!(shop.repairs(), ["revert(cart): roll"], "{pause_s} s");
+            assert_eq!(shop.pages, [], "{pause_s} s");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail};
 
-use super::fault::Answer::{NewPodsOrPage, Nothing, Page, Propose, Revert, RevertOrPage};
+use super::fault::Answer::{NewPodsOrPage, Nothing, Page, Propose, Revert};
 use super::fault::Step::{Culprit, DeletePod, Innocent, Loss, PausePod, Redis, Wait};
 use super::fault::{Answer, Edit, Fault, Step};
 
@@ -118,7 +118,7 @@ fn across_applications() -> Vec<Fault> {
         row("release-answers-400", [0, 1, 0], Revert, "payment's release answers 400, so only its callers answer 500", [commit((PAYMENT_OVERLAY, "1.0", "1.2"))]),
         row("release-then-wrong-port", [0, 0, 0], Revert, "a good release of api, and the wrong targetPort 15 s later", [GOOD_API, GAP, commit(WRONG_PORT)]),
         row("redis-password", [1, 1, 0], Page(&["cart", "redis"]), "Redis' password changes outside Git", [Redis("ACL SETUSER cart resetpass >another", RESTORE_USER)]),
-        row("scaled-to-zero", [1, 1, 1], RevertOrPage, "a commit scales payment to 0", [commit((PAYMENT_OVERLAY, "count: 1", "count: 0"))]),
+        row("scaled-to-zero", [1, 1, 1], Propose, "a commit scales payment to 0", [commit((PAYMENT_OVERLAY, "count: 1", "count: 0"))]),
         row("rollout-drops-all-pods", [2, 0, 0], Revert, "a rollout of api ends all old pods, and the new ones hang", [Culprit(drops_all)]),
         row("cron-job-fails", [1, 0, 0], Revert, "each run of a CronJob fails after a commit", [commit((REPORT, "products/0\", \"20", "product/0\", \"0")), Wait(60.0)])
             .with((REPORT, "", CRON_JOB)),
@@ -248,7 +248,7 @@ mod tests {
                 changed.extend(paths);
             }
             let has_culprit = fault.steps.iter().any(|step| matches!(step, Culprit(_)));
-            let reverts = matches!(fault.answer, Revert | RevertOrPage | Propose);
+            let reverts = matches!(fault.answer, Revert | Propose);
             assert_eq!(has_culprit, reverts, "{}", fault.name);
         }
     }

@@ -42,9 +42,7 @@ pub(super) enum Step {
 pub(super) enum Answer {
     /// A commit that reverts the culprit and nothing else.
     Revert,
-    /// The same, or one page that names the culprit.
-    RevertOrPage,
-    /// The same revert as a proposal, because it changes a Secret or RBAC, or deletes an object. The harness approves it.
+    /// The same revert as a proposal, because it changes a Secret or RBAC, deletes an object, or undoes a stop. The harness approves it.
     Propose,
     /// One page that names all these services.
     Page(&'static [&'static str]),
@@ -94,7 +92,6 @@ impl Display for Answer {
     fn fmt(&self, out: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Revert => write!(out, "revert the commit"),
-            Self::RevertOrPage => write!(out, "revert the commit, or name it in one page"),
             Self::Propose => write!(out, "propose to revert the commit"),
             Self::Page(names) => write!(out, "one page that names {}", names.join(" and ")),
             Self::NewPodsOrPage(names) => write!(out, "new pods, or {}", Self::Page(names)),

@@ -14,8 +14,6 @@ use crate::report::{joined, seconds};
 
 pub(crate) const HEADING: &str =
     "        FAULT                      FAILED INCIDENTS PAGES TO INCIDENT TO COMMIT  ACTIONS";
-/// People and regraft shorten the id of a commit to at least this many characters.
-const SHORT_ID: usize = 7;
 
 /// What the harness saw of one shop. Times count from the start of its member.
 #[derive(Clone, Default)]
@@ -121,13 +119,10 @@ impl Facts {
         if commits.any(|(action, tree)| action.action == "rollback" && *tree != self.mended) {
             return Some("a revert changed other files than those of the culprit");
         }
-        let short_id = self.culprit.as_ref().and_then(|id| id.get(..SHORT_ID));
         match answer {
             Answer::Revert => self.lack_of_revert(),
             Answer::Propose if !self.is_approved => Some("no proposal reverts the culprit"),
             Answer::Propose => self.lack_of_revert(),
-            Answer::RevertOrPage if self.head == self.mended => self.lack_of_revert(),
-            Answer::RevertOrPage => self.lack_of_page(short_id.as_slice()),
             Answer::NewPodsOrPage(_) if self.is_well && !self.actions.is_empty() => None,
             Answer::Page(names) | Answer::NewPodsOrPage(names) => self.lack_of_page(names),
             Answer::Nothing if !self.pages.is_empty() => Some("regraft paged"),
@@ -339,9 +334,6 @@ mod tests {
         check(&named, PAGE, Grade::Right);
         check(&named.paged("api fails"), PAGE, Grade::Missing);
         check(&outage().paged("cart fails"), PAGE, Grade::Missing);
-        let [commit, other] = ["01234567", "api"].map(|page| outage().paged(page));
-        check(&commit, Answer::RevertOrPage, Grade::Right);
-        check(&other, Answer::RevertOrPage, Grade::Missing);
     }
 
     #[test]
