@@ -284,6 +284,7 @@ impl World {
             .checks
             .landed
             .iter()
+            .filter(|landed| self.now - landed.at < 24 * HOUR_MS)
             .filter(|landed| {
                 landed.application == application && is_like(landed) && !landed.is_approved
             })
