@@ -91,6 +91,8 @@ impl Pending {
 pub enum WaitReason {
     /// This incident works on the same failure.
     OtherIncident(IncidentId),
+    /// This incident has repaired the cause, and crashed pods wait for their restart.
+    Repaired(IncidentId),
     /// The application of the prime suspect, which is named, opens its incident any moment.
     SuspectsIncident(String, ApplicationName),
     /// An incident about pods or load may still come, and would know more.
@@ -129,6 +131,10 @@ impl fmt::Display for WaitReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherIncident(id) => write!(f, "incident {id} is handling the same failure"),
+            Self::Repaired(id) => write!(
+                f,
+                "incident {id} has repaired the cause, and the pods may still recover"
+            ),
             Self::SuspectsIncident(suspect, application) => {
                 write!(f, "regraft is about to repair {suspect} of {application}")
             }

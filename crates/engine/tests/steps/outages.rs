@@ -333,7 +333,7 @@ fn a_revert_that_did_not_help_ranks_lower_until_one_helps() {
     let mut shop = Storefront::open();
     shop.commit("cart", manifest("cart", "2"));
     shop.locked.push("redis");
-    shop.seconds_until(|shop| !shop.pages.is_empty());
+    shop.seconds_until(|shop| shop.stories() == ["cart: Escalated"]);
     shop.locked.clear();
     for (replicas, is_demoted) in [("replicas: 2", true), ("replicas: 3", false)] {
         shop.pass(3900);

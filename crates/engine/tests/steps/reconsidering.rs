@@ -84,15 +84,17 @@ fn a_proposal_whose_pull_request_a_person_has_closed_is_not_pushed() {
 #[test]
 fn a_proposal_is_withdrawn_once_the_calls_to_an_unchanged_service_are_seen_to_fail() {
     let mut shop = Storefront::with_counters();
+    shop.measured_calls = vec![("cart", "redis", 0.0)];
     shop.commit("cart", manifest("cart", "2"));
     shop.pass(90);
     shop.locked.push("redis");
     shop.seconds_until(|shop| !shop.pages.is_empty());
     assert_eq!(shop.repairs(), ["proposed revert(cart): roll"]);
-    shop.failing_calls.push(("cart", "redis"));
+    shop.measured_calls = vec![("cart", "redis", 1.0)];
     shop.pass(420);
     let incident = shop.incidents().remove(0);
-    let withdrawal = incident.newest_step(StepReason::Replanned).unwrap();
+    let withdrawal = incident.newest_step(StepReason::Replanned);
+    let withdrawal = withdrawal.unwrap_or_else(|| panic!("{incident:#?}"));
     assert_contains(&withdrawal.message, "regraft withdraws its proposal");
     assert_eq!(shop.stories(), ["cart: Escalated"]);
     assert_contains(&incident.outcome.unwrap().message, "shop/redis");

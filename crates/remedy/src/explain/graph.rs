@@ -10,7 +10,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
-const RESTARTS_WITHIN: Seconds = Seconds(330);
+pub(super) const RESTARTS_WITHIN: Seconds = Seconds(330);
 /// Most services that one walk visits. A gateway may reach the whole cluster, and far services explain little.
 const MAX_VISITED: usize = 256;
 

@@ -3,6 +3,7 @@
 //! Guarantees: one fault pages once. An incident stays silent only while another one is open for the same fault, or after
 //! another one has paged for it. Of incidents that wait for each other, the oldest pages.
 
+use super::graph::RESTARTS_WITHIN;
 use super::victims::{is_callee, is_outside};
 use super::{Outage, diagnose, outages};
 use crate::case::Case;
@@ -80,6 +81,9 @@ pub(super) fn owner_of_outage_behind(case: &Case<'_>) -> Option<Owner> {
     if let Some(other) = case.incidents.iter().find(repairs_ours) {
         return Some(owned_by(case, other));
     }
+    if let Some(pending) = recovery_after_repair(case) {
+        return Some(Owner::Other(pending));
+    }
     let is_ours =
         |outage: &&Outage| subjects_in(incident, &outage.cluster).any(|key| outage.has(key));
     let all = outages(case.statuses, case.incidents.iter().copied());
@@ -91,6 +95,17 @@ pub(super) fn owner_of_outage_behind(case: &Case<'_>) -> Option<Owner> {
             }
             _ => suspects_incident(case, outage),
         }
+    })
+}
+
+/// The time that an incident's pods get after another incident has verified the repair of their outage.
+fn recovery_after_repair(case: &Case<'_>) -> Option<Pending> {
+    case.incidents.iter().find_map(|other| {
+        let is_verified = other.outcome.as_ref()?.kind == OutcomeKind::Verified;
+        let restarted_at = other.committed_at?.plus(RESTARTS_WITHIN);
+        let until = restarted_at.plus(case.application.policy.confirm_for);
+        (is_verified && case.now < until && is_repaired_by(case.incident, other))
+            .then(|| Pending::until(until, WaitReason::Repaired(other.id.clone())))
     })
 }
 
@@ -221,6 +236,7 @@ pub fn is_covered(case: &Case<'_>) -> bool {
     };
     covering_incident(case, cause).is_some()
         || is_left_to_other(case)
+        || recovery_after_repair(case).is_some()
         || case
             .incidents
             .iter()

@@ -62,10 +62,10 @@ fn an_outage_pages_within_ten_minutes_while_regraft_tries_a_wrong_suspect() {
 fn a_revert_that_brings_no_relief_pages_within_two_minutes_and_one_that_does_pages_nobody() {
     for is_cause in [false, true] {
         let mut shop = Storefront::with_counters();
+        shop.commit("cart", manifest("cart", if is_cause { "bad" } else { "2" }));
         if !is_cause {
             shop.locked.push("redis");
         }
-        shop.commit("cart", manifest("cart", if is_cause { "bad" } else { "2" }));
         shop.seconds_until(|shop| !shop.git.pushes().is_empty());
         assert_eq!(shop.repairs(), ["revert(cart): roll"]);
         shop.pass(120);
@@ -83,7 +83,7 @@ fn a_callers_bad_release_just_after_the_revert_of_its_callee_gets_its_own_incide
             shop.commit("cart", manifest("cart", "bad"));
             shop.seconds_until(|shop| shop.failing_share() == 0.0);
             shop.pass(pause_s);
-            shop.commit("api", manifest("api", "flaky"));
+            shop.commit("api", manifest("api", "lossy"));
             let to_incident = shop.seconds_until(|shop| !shop.incidents_of("api").is_empty());
             let limit_s = if shop.has_counters { 180 } else { 330 };
             assert!(to_incident <= limit_s, "{pause_s} s: {to_incident} s");

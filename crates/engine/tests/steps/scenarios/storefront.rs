@@ -9,7 +9,8 @@ use crate::world::metrics;
 use crate::world::objects::deployment_status;
 use regraft_engine::{Event, Moment};
 use regraft_model::config::MetricsSpec;
-use regraft_model::measure::{Call, CallCount, Count, Counted, Counts, Metric, Requester, Series};
+use regraft_model::measure::{Call, CallCount, Count, Counted, Counts, Metric, Series};
+use regraft_model::probes::Requester;
 use regraft_model::{Incident, Seconds, Timestamp};
 use serde_json::Value;
 use std::collections::{BTreeMap, VecDeque};
@@ -50,8 +51,8 @@ pub(crate) struct Storefront {
     /// The images whose pods answer 500, and those whose pods crash after the old ones have gone.
     pub(crate) failing_images: Vec<&'static str>,
     pub(crate) crashing_images: Vec<&'static str>,
-    /// The callers whose client metrics show that their calls to a service fail.
-    pub(crate) failing_calls: Vec<(&'static str, &'static str)>,
+    /// The callers with client metrics, each with its callee and the share of the calls that these show as rejected.
+    pub(crate) measured_calls: Vec<(&'static str, &'static str, f64)>,
     /// Whether the source also has raw counters, which it scrapes every five seconds.
     pub(crate) has_counters: bool,
     pub(crate) metrics_fault: Option<MetricsFault>,
@@ -68,8 +69,8 @@ pub(crate) struct Storefront {
 
 builds_on!(Storefront, services: Services);
 
-/// The file of a service. The image `bad` answers 500, `late` does so after its calls, `flaky` for a fifth of the requests, and
-/// `strict` answers 400.
+/// The file of a service. The image `bad` answers 500, `late` does so after its calls, `flaky` for a fifth of the requests,
+/// `lossy` for 35% while it passes the others on, and `strict` answers 400.
 pub(crate) fn manifest(name: &str, image: &str) -> String {
     let (_, callees) = CALLS.iter().find(|(known, _)| *known == name).unwrap();
     let urls = callees.iter().filter(|callee| !callee.is_empty());
@@ -131,7 +132,7 @@ impl Storefront {
             keeps_connections: false,
             failing_images: Vec::new(),
             crashing_images: Vec::new(),
-            failing_calls: Vec::new(),
+            measured_calls: Vec::new(),
             has_counters: false,
             metrics_fault: None,
             unscraped: Vec::new(),
@@ -189,10 +190,10 @@ impl Storefront {
 
     fn read_calls(&mut self) {
         let mut series = Vec::new();
-        for (caller, callee) in &self.failing_calls {
-            for count in [CallCount::All, CallCount::Rejected] {
+        for (caller, callee, share) in &self.measured_calls {
+            for (count, rate) in [(CallCount::All, 10.0), (CallCount::Rejected, 10.0 * share)] {
                 let callee = format!("{callee}.shop.svc.cluster.local");
-                let values = vec![(Timestamp(self.now), 10.0)];
+                let values = vec![(Timestamp(self.now), rate)];
                 let controller = self.controller(caller);
                 series.push(metrics::series(&controller, Call { callee, count }, values));
             }
@@ -212,10 +213,10 @@ impl Storefront {
         format!("{name}-bcdf{}", &"ghjklmnpq"[version..=version])
     }
 
-    /// Sends the counts of the last three steps.
+    /// Sends the counts of the last three steps. The rates at the start of a step hold until its end.
     fn read_counters(&mut self) {
         let mut counts: BTreeMap<(&String, bool), Vec<(Timestamp, f64)>> = BTreeMap::new();
-        for (ago, rates) in (0..3).rev().zip(self.window.iter().skip(WINDOW_STEPS - 3)) {
+        for (ago, rates) in (0..3).rev().zip(self.window.iter().skip(WINDOW_STEPS - 4)) {
             let at = Timestamp(self.now - ago * STEP_S * 1000);
             for (controller, &(requests, errors)) in rates {
                 for (has_failed, rate) in [(false, requests - errors), (true, errors)] {
@@ -398,6 +399,10 @@ impl Storefront {
                 self.call(callee, each, rates);
             }
             (requests, requests)
+        } else if is("lossy") {
+            let passed = |callee: &&str| self.call(callee, 0.65 * each, rates);
+            let failed = 0.35 * requests + callees.iter().map(passed).sum::<f64>();
+            (failed, failed)
         } else if is("flaky") {
             (requests / 5.0, requests / 5.0)
         } else if is("bad") || is_misconfigured || self.failing_images.contains(&image) {
