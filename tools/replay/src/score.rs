@@ -7,6 +7,7 @@ use regraft_api::backtest::{ClusterBacktest, PastAction};
 use regraft_engine::{Effect, Level};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::CommitRequest;
+use regraft_model::plan::Answer;
 use regraft_model::{Incident, Timestamp};
 use regraft_plays::{Label, Push, Truth};
 use regraft_state::command::Command;
@@ -181,6 +182,11 @@ impl Outcome {
         let subject = request.message.lines().next().unwrap_or_default();
         self.story
             .push((now.0, format!("COMMIT to {}: {subject}", request.push_to)));
+        let guards = incident.plan.iter().flat_map(|plan| &plan.guards);
+        for guard in guards.filter(|guard| guard.answer == Answer::Propose) {
+            let line = format!("NEEDS APPROVAL, {}: {}", guard.guard, guard.message);
+            self.story.push((now.0, line));
+        }
     }
 
     fn note_status(&mut self, status: &TargetStatus, now: Timestamp) {

@@ -90,6 +90,7 @@ pub(super) fn rank<'a>(
             }
             if odds.has(ServedWell)
                 && odds.has(CalleeFails)
+                && outage.origin.impact.has_dated_errors()
                 && let Some(callee) = outage.broken_callees.first()
             {
                 odds.add_about(CalleeFailsLater, callee);
