@@ -536,6 +536,8 @@ haproxy_backend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=_err
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=200 | 5
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=503 | 2
 http_requests_total | namespace=shop,pod=web-1-a,code=499 | 3
+http_requests_total | namespace=shop,pod=web-1-a,code=413 | 4
+traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=400 | 4
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=404 | 1
 traefik_config_reloads_total | namespace=edge,pod=traefik-1-a | 0
 traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=429 | 3
@@ -559,17 +561,19 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
         one.values.retain(|(_, value)| *value > 0.0);
         one.values.reverse();
     }
+    // Each scrape of a proxy gives a value, also without an answer of its own.
+    series.retain(|one| !one.values.is_empty());
     insta::assert_snapshot!(lines(&series, |counted| (String::new(), counted.count.to_string())), @r"
     edge envoy-1: blocked 90.00, unrouted 30.00
     edge haproxy-1: blocked 60.00, passed 240.00
     edge nginx-1: unrouted 180.00
-    edge traefik-1: blocked 180.00, passed 300.00, unrouted 60.00, unserved 120.00
+    edge traefik-1: blocked 240.00, deniedByProxy 180.00, passed 300.00, unrouted 60.00, unserved 120.00
     shop broker-1: waiting 960.00
     shop exporter-1: waiting 960.00
     shop rq-1: waiting 480.00
     shop service/cart: redirected 120.00, rejected 60.00
-    shop service/web: refused 60.00
-    shop web-1: failed 24.00, refused 60.00, refused499 180.00, succeeded 120.00
+    shop service/web: denied 60.00
+    shop web-1: denied 60.00, failed 24.00, refused 240.00, refused499 180.00, succeeded 120.00
     ");
     let proxy_of = |name: &str| {
         let found = series.iter().find(|one| one.controller == name);
