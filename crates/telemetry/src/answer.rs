@@ -282,7 +282,7 @@ struct Labels<'a> {
     namespace: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_controller")]
     controller: Cow<'a, str>,
-    #[serde(borrow, default, rename = "regraft_outcome")]
+    #[serde(borrow, default, rename = "regraft_answer")]
     outcome: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_path")]
     path: Cow<'a, str>,
@@ -478,9 +478,9 @@ mod tests {
     #[test]
     fn requests_are_summed_and_errors_are_known_only_where_outcomes_are() {
         let rows = matrix(
-            r#"{"metric":{"namespace":"shop","regraft_controller":"web-5d4f9","regraft_outcome":"known"},
+            r#"{"metric":{"namespace":"shop","regraft_controller":"web-5d4f9","regraft_answer":"known"},
                 "values":[[60,"30"],[120.5,"40"],[180,"50"]]},
-               {"metric":{"namespace":"shop","regraft_controller":"web-5d4f9","regraft_outcome":"known5"},
+               {"metric":{"namespace":"shop","regraft_controller":"web-5d4f9","regraft_answer":"known5"},
                 "values":[[120.5,"2"]]},
                {"metric":{"regraft_namespace":"shop","regraft_controller":"api-1"},"values":[[60,"7"]]},
                {"metric":{"namespace":"shop"},"values":[[60,"1"]]}"#,
@@ -515,7 +515,7 @@ mod tests {
     fn only_the_source_of_the_requests_says_which_of_them_are_probes() {
         let row = |outcome: &str, path: &str, value: u8| {
             format!(
-                r#"{{"metric":{{"namespace":"a","regraft_controller":"web","regraft_outcome":"{outcome}","regraft_path":"{path}"}},"values":[[1,"{value}"]]}}"#
+                r#"{{"metric":{{"namespace":"a","regraft_controller":"web","regraft_answer":"{outcome}","regraft_path":"{path}"}},"values":[[1,"{value}"]]}}"#
             )
         };
         let rows = [

@@ -12,7 +12,7 @@ use regraft_model::config::{Hurts, OwnQuery};
 use regraft_model::measure::Metric;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) const OUTCOME: &str = "regraft_outcome";
+pub(crate) const OUTCOME: &str = "regraft_answer";
 /// Most bytes of the names in one query, which may stand in it four times: proxies refuse a request line above 8 KiB.
 const MAX_NAMESPACES_BYTES: usize = 1024;
 /// Most metrics of one sort that are recognised by the end of their name. Each takes queries of its own.
