@@ -88,3 +88,10 @@ image pushgateway 1.5 from_debian prometheus-pushgateway
 image lighttpd 1.4 from_debian lighttpd lighttpd-mod-webdav
 image victoriametrics 1.79 from_debian victoria-metrics
 image webdis 0.1 from_debian webdis libb64-0d libevent-2.1-7 libhiredis0.14 libjansson4
+image mariadb 10.11 from_debian mariadb-server-core mariadb-client-core libmariadb3 libaio1 libnuma1 liburing2 libedit2 libncurses6
+image jupyterhub 4.1.6 from_pypi notebooks/requirements-4.txt
+image jupyterhub 5.2.1 from_pypi notebooks/requirements-5.txt
+image configurable-http-proxy 5.2 from_conda configurable-http-proxy=5.2
+image kinto 26.5 from_pypi settings/requirements.txt
+# Varnish compiles its settings at each start. tcc is enough for that, and far smaller than gcc.
+image varnish 7.1 from_debian varnish libvarnishapi3 libjemalloc2 libedit2 tcc libc6-dev prometheus-varnish-exporter

@@ -118,6 +118,40 @@ stacks:
       - - {request: PUT /SET/notes, body: "{text}", expect: OK}
         - {request: GET /GET/notes.txt}
     missing: /{number}
+  notebooks:
+    applications: [mariadb, jupyterhub, configurable-http-proxy]
+    authorization: token only-for-plays
+    setup:
+      - {request: GET /hub/api/users/ada}
+    visitsPerSecond: 2
+    visits:
+      - [{request: GET /hub/login, anonymous: true, expect: Sign in}]
+      - [{request: GET /hub/api/users, expect: grace}]
+      - [{request: GET /hub/api/users/ada, expect: students}]
+      - [{request: GET /hub/api/groups/students, expect: ada}]
+      - [{request: PUT /hub/api/groups/students/properties, body: '{"lesson": {number}, "notes": "{text}"}'}]
+      - [{request: POST /hub/api/users/ada/activity, body: '{"last_activity": "2025-01-01T00:00:00Z"}'}]
+    missing: /hub/{number}
+  settings:
+    applications: [postgresql, kinto, kinto-reader, varnish]
+    authorization: Basic dGVhbTpvbmx5LWZvci1wbGF5cw==
+    setup:
+      - {request: PUT /v1/buckets/main, body: '{"permissions": {"read": ["system.Everyone"]}}'}
+      - {request: PUT /v1/buckets/main/collections/drafts, body: "{}"}
+      - {request: PUT /v1/buckets/main/collections/flags, body: "{}"}
+      - {request: PUT /v1/buckets/main/collections/flags/records/search, body: '{"data": {"state": "enabled"}}'}
+      - {request: PUT /v1/buckets/main/collections/regions, body: "{}"}
+      - {request: PUT /v1/buckets/main/collections/regions/records/north, body: '{"data": {"name": "North"}}'}
+    visitsPerSecond: 2
+    visits:
+      - [{request: GET /v1/buckets/main/collections/flags/records, anonymous: true, expect: enabled}]
+      - [{request: GET /v1/buckets/main/collections/regions/records, anonymous: true, expect: North}]
+      - [{request: GET /v1/buckets/main/collections/flags/records/search, anonymous: true, expect: enabled}]
+      - [{request: GET /v1/buckets/main/collections/regions, anonymous: true}]
+      - [{request: GET /v1/buckets/main/collections/drafts/records}]
+      - [{request: PUT /v1/buckets/main/collections/drafts/records/next, body: '{"data": {"notes": "{text}"}}'}]
+      - [{request: PATCH /v1/buckets/main/collections/drafts, body: '{"data": {"revision": {number}}}'}]
+    missing: /v1/{number}
 
 # Everyday commits. Each replaces the end of a line by the other one.
 routines:
@@ -151,6 +185,15 @@ routines:
   - {file: vmauth/vmauth.yaml, either: [":1.79", ":1.79-r1"], author: "renovate[bot]"}
   - {file: webdis/webdis.yaml, either: [":0.1", ":0.1-r1"], author: "renovate[bot]"}
   - {file: webdis/webdis.json, either: ['"threads": 2,', '"threads": 3,']}
+  - {file: mariadb/mariadb.yaml, either: [":10.11", ":10.11-r1"], author: "renovate[bot]"}
+  - {file: jupyterhub/kustomization.yaml, either: ["newTag: 4.1.6", "newTag: 4.1.6-r1"], author: "renovate[bot]"}
+  - {file: jupyterhub/jupyterhub_config.py, either: ["spawn_limit = 64", "spawn_limit = 32"]}
+  - {file: configurable-http-proxy/proxy.yaml, either: [":5.2", ":5.2-r1"], author: "renovate[bot]"}
+  - {file: kinto/kinto.yaml, either: [":26.5", ":26.5-r1"]}
+  - {file: kinto-reader/kinto-reader.yaml, either: [":26.5", ":26.5-r1"]}
+  - {file: kinto-reader/kinto.ini, either: ["threads = 4", "threads = 5"]}
+  - {file: varnish/varnish.yaml, either: [":7.1", ":7.1-r1"], author: "renovate[bot]"}
+  - {file: varnish/default.vcl, either: ["timeout = 60s;", "timeout = 90s;"]}
   - {file: traefik/traefik.yaml, either: [":3.7", ":3.7-r1"], author: "renovate[bot]"}
 
 # Failures outside Git: commands in a pod. Without commands, the network drops the packets to that pod.
@@ -188,6 +231,20 @@ accidents:
   - {name: the network drops packets to the Pushgateway, pod: pushgateway}
   - {name: the network drops packets to VictoriaMetrics, pod: victoriametrics}
   - {name: the network drops packets to Webdis, pod: webdis}
+  - name: MariaDB turns read-only
+    pod: mariadb
+    begin: mariadb -uroot -e "SET GLOBAL read_only = on"
+    end: mariadb -uroot -e "SET GLOBAL read_only = off"
+  - name: somebody locks the account
+    pod: mariadb
+    begin: mariadb -uroot -e "ALTER USER app ACCOUNT LOCK; KILL USER app"
+    end: mariadb -uroot -e "ALTER USER app ACCOUNT UNLOCK"
+  - name: somebody renames a table
+    pod: mariadb
+    begin: mariadb -uroot app -e "RENAME TABLE groups TO lost"
+    end: mariadb -uroot app -e "RENAME TABLE lost TO groups"
+  - {name: the network drops packets to MariaDB, pod: mariadb}
+  - {name: the network drops packets to Kinto's writer, pod: kinto}
   - {name: Redis is full, pod: redis, begin: redis-cli config set maxmemory 1, end: redis-cli config set maxmemory 100mb}
   - {name: Redis turns into a replica, pod: redis, begin: redis-cli replicaof 127.0.0.1 1, end: redis-cli replicaof no one}
   - {name: the network drops packets to PostgreSQL, pod: postgresql}

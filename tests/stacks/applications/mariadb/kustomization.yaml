@@ -1,0 +1,3 @@
+resources: [mariadb.yaml]
+configMapGenerator:
+  - {name: mariadb, files: [my.cnf, start.sh]}

@@ -1,0 +1,3 @@
+resources: [varnish.yaml, ingress.yaml]
+configMapGenerator:
+  - {name: varnish, files: [default.vcl]}
