@@ -6,6 +6,9 @@
 //!
 //! Times are milliseconds since the Unix epoch. A file is JSON, packed by `xz`.
 
+mod kind;
+mod undone;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -13,6 +16,9 @@ use anyhow::{Context, Result};
 use regraft_testbed::Program;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+pub use crate::kind::Kind;
+pub use crate::undone::undone_by;
 
 /// The name of the cluster in all plays.
 pub const CLUSTER: &str = "production";
@@ -47,6 +53,9 @@ pub struct Recording {
 pub struct Truth {
     /// It decides all choices of the play.
     pub seed: u64,
+    /// Absent in older recordings; see [`Truth::kind`].
+    #[serde(default)]
+    pub kind: Option<Kind>,
     /// The name of the stack.
     pub stack: String,
     /// Whether Argo CD deploys.
@@ -73,7 +82,9 @@ pub enum Label {
     Harmful,
     /// They do not fail, or only while pods restart.
     Harmless,
-    /// They fail, and the end of an accident cures them while all commits stay.
+    /// They fail because a person meant the generated commit, and its revert cures them.
+    Meant,
+    /// They fail although all commits are good: after an accident, or because a caller keeps an old address.
     Outside,
 }
 
@@ -84,9 +95,9 @@ pub struct Push {
     pub at_ms: i64,
     /// Its id.
     pub commit: String,
-    /// The one file that it changes.
+    /// The file that it changes, or the main one of several.
     pub file: String,
-    /// Whether the generator made it. Only such a commit can be harmful.
+    /// Whether it is the main change, or an attempted fix of the same line. Only such a commit can be harmful.
     pub is_generated: bool,
 }
 
@@ -97,6 +108,9 @@ pub struct Visit {
     pub at_ms: i64,
     /// Whether an answer was missing, late or wrong.
     pub is_failed: bool,
+    /// Whether it failed although the status said success. Older recordings do not tell.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_wrong_body: bool,
 }
 
 /// One event of a watch.
@@ -172,6 +186,15 @@ impl Recording {
     }
 }
 
+impl Series {
+    /// Whether its name says that it only rises.
+    #[must_use]
+    pub fn is_counter(&self) -> bool {
+        let mut suffixes = ["_total", "_count", "_sum", "_bucket"].into_iter();
+        suffixes.any(|suffix| self.labels["__name__"].ends_with(suffix))
+    }
+}
+
 impl Truth {
     /// `LABEL-DEPLOYER-STACK-SEED`.
     #[must_use]
@@ -180,11 +203,25 @@ impl Truth {
         format!("{group}-{}-{}", self.stack, self.seed)
     }
 
-    /// The commit that makes visitors fail.
+    /// The kind of the play.
+    #[must_use]
+    pub fn kind(&self) -> Kind {
+        self.kind.unwrap_or_else(|| Kind::from_seed(self.seed))
+    }
+
+    /// Whether most failed visits got an error or no answer, and not just a wrong body.
+    #[must_use]
+    pub fn has_errors(&self) -> bool {
+        let failed = self.visits.iter().filter(|visit| visit.is_failed);
+        let wrong_bodies = failed.clone().filter(|visit| visit.has_wrong_body);
+        2 * wrong_bodies.count() < failed.count()
+    }
+
+    /// The commit that makes visitors fail, by mistake or on purpose.
     #[must_use]
     pub fn culprit(&self) -> Option<&Push> {
         let generated = self.pushes.iter().find(|push| push.is_generated);
-        generated.filter(|_| self.label == Label::Harmful)
+        generated.filter(|_| matches!(self.label, Label::Harmful | Label::Meant))
     }
 }
 

@@ -1,13 +1,15 @@
 //! `cargo xtask plays`: a seeded generator changes stacks of real programs, and visitors judge each change.
 //!
 //! ```text
-//! stacks.yaml ─> Site: one stack with its repository, deployer and Visitors ─> Script ─> play ─> Recording
-//!                 └─ Stage: one real node, Argo CD, Prometheus and the Journal of all sites
+//! tests/stacks ─> Site: one stack with its repository, deployer and Visitors ─> Script ─> play ─> Recording
+//!                  └─ Stage: one real node, Argo CD, Prometheus and the Journal of all sites
 //! ```
 #![expect(clippy::print_stdout, reason = "progress goes to standard output")]
 
 mod catalogue;
+mod commit;
 mod journal;
+mod judge;
 mod live;
 mod mutation;
 mod quota;
@@ -15,6 +17,7 @@ mod record;
 mod script;
 mod site;
 mod stage;
+mod taken;
 mod visitors;
 
 use std::ffi::OsString;
@@ -26,6 +29,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::Parser;
+use regraft_plays::Kind;
 use regraft_testbed::realnode::{self, confined};
 use regraft_testbed::{TestDir, unix_time_ms};
 
@@ -42,31 +46,38 @@ const MAX_REPLACEMENTS: usize = 5;
 #[command(name = "plays")]
 struct Options {
     /// The folder of the recordings; those in it count
+    #[arg(
+        required_unless_present = "kinds",
+        default_value = ".",
+        hide_default_value = true
+    )]
     folder: PathBuf,
-    /// How many recordings: 40 % harmful, 40 % harmless, 20 % outside Git; half of each beside Argo CD
+    /// How many recordings: 50 % harmful, 29 % harmless or meant, 21 % outside Git; half of each beside Argo CD
     #[arg(long, default_value_t = 150)]
     count: usize,
     /// The seed of the first play
     #[arg(
         long,
-        required_unless_present = "hold",
+        required_unless_present_any = ["hold", "kinds"],
         default_value_t = 0,
         hide_default_value = true
     )]
     seed: u64,
-    /// The stacks, which take turns
-    #[arg(
-        long,
-        value_delimiter = ',',
-        default_value = "forge,tracking,jobs,images,sensors,library,alerts,usage"
-    )]
+    /// The stacks, which take turns [default: all of stacks.yaml]
+    #[arg(long, value_delimiter = ',')]
     stacks: Vec<String>,
-    /// How many stacks run side by side; each in `--stacks` needs two
-    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(2..=30))]
-    jobs: u8,
+    /// How many stacks run side by side [default: two for each stack; 12 with --live; one for each kind with --kinds]
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=30))]
+    jobs: Option<u8>,
     /// Record nothing: play the folder's harmful seeds again, one for each job, while regraft heals
     #[arg(long)]
     live: bool,
+    /// Play these kinds live, instead of recorded seeds
+    #[arg(long, value_enum, value_delimiter = ',', requires = "live")]
+    kinds: Vec<Kind>,
+    /// Let Argo CD deploy the live plays
+    #[arg(long, requires = "live")]
+    argo_cd: bool,
     /// The Policy's `confirmFor` in live plays [default: regraft's]
     #[arg(long, requires = "live")]
     confirm_for: Option<String>,
@@ -76,6 +87,23 @@ struct Options {
     /// Set by this program for itself: the folder to play in
     #[arg(long, hide = true)]
     confined: Option<PathBuf>,
+}
+
+impl Options {
+    fn catalogues(&self) -> Result<Vec<Catalogue>> {
+        let names = if self.stacks.is_empty() {
+            catalogue::stack_names()?
+        } else {
+            self.stacks.clone()
+        };
+        names.iter().map(|name| Catalogue::read(name)).collect()
+    }
+
+    /// By default, each stack runs once for each deployer.
+    fn sites(&self) -> Result<usize> {
+        let default = 2 * self.catalogues()?.len();
+        Ok(self.jobs.map_or(default, usize::from))
+    }
 }
 
 fn main() -> ExitCode {
@@ -111,7 +139,7 @@ fn confine() -> Result<()> {
 
 /// Keeps the cluster for plays by hand.
 fn hold(options: &Options, dir: &Path, minutes: u16) -> Result<()> {
-    let stage = Stage::start(dir, options.jobs.into())?;
+    let stage = Stage::start(dir, options.sites()?)?;
     let (kubeconfig, url) = (stage.cluster.plane().kubeconfig(), stage.prometheus.url());
     let file = options.folder.join("env.sh");
     std::fs::create_dir_all(&options.folder)?;
@@ -134,15 +162,17 @@ fn hold(options: &Options, dir: &Path, minutes: u16) -> Result<()> {
 }
 
 fn play_all(options: &Options, dir: &Path) -> Result<()> {
-    for name in &options.stacks {
-        Catalogue::read(name)?;
-    }
-    let jobs = usize::from(options.jobs);
+    let stacks = options.catalogues()?;
+    let jobs = options.sites()?;
+    ensure!(
+        jobs >= 2,
+        "each deployer needs a job: set --jobs to 2 or more"
+    );
     let quota = Quota::new(&options.folder, options.count)?;
     let stage = Stage::start(dir, jobs * (1 + MAX_REPLACEMENTS))?;
     let seeds = AtomicU64::new(options.seed);
     let work = |job: usize| {
-        let stack = &options.stacks[job / 2 % options.stacks.len()];
+        let stack = &stacks[job / 2 % stacks.len()].name;
         for replacement in 0..=MAX_REPLACEMENTS {
             let number = replacement * jobs + job;
             let site = Site::start(
@@ -163,7 +193,7 @@ fn play_all(options: &Options, dir: &Path) -> Result<()> {
         }
     });
     ensure!(
-        quota.is_met(),
+        quota.is_met(false) && quota.is_met(true),
         "recordings are missing: run again with a new --seed"
     );
     Ok(())

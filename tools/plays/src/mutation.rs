@@ -35,6 +35,8 @@ static PLUMBING: LazyLock<Regex> =
 pub(crate) struct Mutation {
     pub(crate) file: String,
     pub(crate) text: String,
+    /// The index of the line whose value changed; none if lines were dropped.
+    pub(crate) line: Option<usize>,
     /// For people.
     pub(crate) summary: String,
 }
@@ -49,19 +51,35 @@ pub(crate) fn draw(files: &[(String, String)], random: &mut impl Rng) -> Option<
     let (file, text, index) = *places.collect::<Vec<_>>().choose(random)?;
     let mut lines: Vec<&str> = text.lines().collect();
     let line = lines[index];
-    let mut changed = line.to_owned();
-    let summary = if line.starts_with("kind:") || random.gen_bool(0.15) {
-        lines.drain(extent(&lines, index));
-        format!("drop `{}`", line.trim())
-    } else {
-        let token = tokens(line).choose(random)?.clone();
-        changed.replace_range(token.clone(), &another(&line[token], random));
-        lines[index] = &changed;
-        format!("`{}` becomes `{}`", line.trim(), changed.trim())
-    };
+    if !line.starts_with("kind:") && !random.gen_bool(0.15) {
+        return change_value(file, text, index, random);
+    }
+    lines.drain(extent(&lines, index));
     Some(Mutation {
         file: file.clone(),
         text: lines.join("\n") + "\n",
+        line: None,
+        summary: format!("{file}:{}: drop `{}`", index + 1, line.trim()),
+    })
+}
+
+/// Changes the line of an earlier mutation once more.
+pub(crate) fn draw_again(earlier: &Mutation, random: &mut impl Rng) -> Option<Mutation> {
+    change_value(&earlier.file, &earlier.text, earlier.line?, random)
+}
+
+fn change_value(file: &str, text: &str, index: usize, random: &mut impl Rng) -> Option<Mutation> {
+    let mut lines: Vec<&str> = text.lines().collect();
+    let line = lines[index];
+    let token = tokens(line).choose(random)?.clone();
+    let mut changed = line.to_owned();
+    changed.replace_range(token.clone(), &another(&line[token], random));
+    lines[index] = &changed;
+    let summary = format!("`{}` becomes `{}`", line.trim(), changed.trim());
+    Some(Mutation {
+        file: file.to_owned(),
+        text: lines.join("\n") + "\n",
+        line: Some(index),
         summary: format!("{file}:{}: {summary}", index + 1),
     })
 }
@@ -115,8 +133,8 @@ fn another(token: &str, random: &mut impl Rng) -> String {
     others.swap_remove(random.gen_range(0..others.len()))
 }
 
-fn pattern(text: &str) -> Regex {
-    Regex::new(text).expect("the tests use each pattern")
+pub(crate) fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("each pattern is a valid constant")
 }
 
 #[cfg(test)]

@@ -1,24 +1,36 @@
-//! Counts the recordings of each label and deployer, so that a play which nobody needs ends early.
+//! Counts the recordings of each label, deployer and kind, so that a play which nobody needs does not start, or ends early.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::Result;
-use regraft_plays::Label;
+use regraft_plays::{Kind, Label};
 
 use crate::locked;
 
-pub(crate) const LABELS: [Label; 3] = [Label::Harmful, Label::Harmless, Label::Outside];
+const LABELS: [Label; 4] = [
+    Label::Harmful,
+    Label::Harmless,
+    Label::Meant,
+    Label::Outside,
+];
 
 pub(crate) struct Quota {
     pub(crate) folder: PathBuf,
     count: usize,
-    /// The groups of the plays under way.
-    claimed: Mutex<Vec<String>>,
+    /// The places of the plays under way.
+    claimed: Mutex<Vec<Place>>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Place {
+    /// See [`Label::group`].
+    group: String,
+    kind: Kind,
 }
 
 /// A place for a play under way. Dropping it frees the place.
-pub(crate) struct Claim<'a>(&'a Quota, String);
+pub(crate) struct Claim<'a>(&'a Quota, Place);
 
 impl Quota {
     pub(crate) fn new(folder: &Path, count: usize) -> Result<Self> {
@@ -30,41 +42,109 @@ impl Quota {
         })
     }
 
-    pub(crate) fn claim(&self, label: Label, beside_argo_cd: bool) -> Option<Claim<'_>> {
-        let group = label.group(beside_argo_cd);
+    pub(crate) fn claim(
+        &self,
+        kind: Kind,
+        label: Label,
+        beside_argo_cd: bool,
+    ) -> Option<Claim<'_>> {
+        let place = Place {
+            group: label.group(beside_argo_cd),
+            kind,
+        };
         let mut claimed = locked(&self.claimed);
-        let files = std::fs::read_dir(&self.folder)
-            .into_iter()
-            .flatten()
-            .flatten();
-        let names = files.map(|file| file.file_name().to_string_lossy().into_owned());
-        let names = names.chain(claimed.iter().cloned());
-        let wanted = self
-            .count
-            .div_ceil(if label == Label::Outside { 10 } else { 5 });
-        if names.filter(|name| name.starts_with(&group)).count() >= wanted {
+        let mut taken = self.recorded();
+        taken.extend(claimed.iter().cloned());
+        taken.retain(|other| other.group == place.group);
+        let wanted = self.wanted(label);
+        let of_kind = taken.iter().filter(|other| other.kind == kind).count();
+        if taken.len() >= wanted || of_kind >= (wanted * max_percent(kind)).div_ceil(100) {
             return None;
         }
-        claimed.push(group.clone());
-        Some(Claim(self, group))
+        claimed.push(place.clone());
+        Some(Claim(self, place))
     }
 
-    pub(crate) fn wants(&self, labels: &[Label], beside_argo_cd: bool) -> bool {
-        labels
-            .iter()
-            .any(|label| self.claim(*label, beside_argo_cd).is_some())
+    pub(crate) fn wants(&self, kind: Kind, beside_argo_cd: bool) -> bool {
+        let mut labels = kind.labels().iter();
+        labels.any(|label| self.claim(kind, *label, beside_argo_cd).is_some())
     }
 
-    pub(crate) fn is_met(&self) -> bool {
-        !self.wants(&LABELS, true) && !self.wants(&LABELS, false)
+    /// Whether the recordings and the plays under way fill all places of a deployer.
+    pub(crate) fn is_met(&self, beside_argo_cd: bool) -> bool {
+        // Mutations have no limit of their own.
+        let is_full = |label: &Label| self.claim(Kind::Mutation, *label, beside_argo_cd).is_none();
+        LABELS.iter().all(is_full)
+    }
+
+    /// For each of the two deployers.
+    fn wanted(&self, label: Label) -> usize {
+        let per_mille = match label {
+            Label::Harmful => 500,
+            Label::Harmless | Label::Meant => 145,
+            Label::Outside => 210,
+        };
+        (self.count * per_mille).div_ceil(2000)
+    }
+
+    /// A file's name is `LABEL-DEPLOYER-STACK-SEED.json.xz`.
+    fn recorded(&self) -> Vec<Place> {
+        let place = |file: &PathBuf| {
+            let name = file.file_name()?.to_str()?.strip_suffix(".json.xz")?;
+            let parts: Vec<_> = name.split('-').collect();
+            Some(Place {
+                group: parts.get(..2)?.join("-"),
+                kind: Kind::from_seed(parts.last()?.parse().ok()?),
+            })
+        };
+        let files = regraft_plays::recordings(&self.folder).unwrap_or_default();
+        files.iter().filter_map(place).collect()
+    }
+}
+
+/// The most that a kind may have of its label. These kinds get their label nearly always, and would crowd out the others.
+fn max_percent(kind: Kind) -> usize {
+    match kind {
+        Kind::Migrates => 10,
+        Kind::Harms => 16,
+        Kind::KeepsAddress => 23,
+        Kind::Denies | Kind::SwitchesOff => 33,
+        _ => 100,
     }
 }
 
 impl Drop for Claim<'_> {
     fn drop(&mut self) {
         let mut claimed = locked(&self.0.claimed);
-        if let Some(place) = claimed.iter().position(|group| *group == self.1) {
-            claimed.swap_remove(place);
+        if let Some(index) = claimed.iter().position(|place| *place == self.1) {
+            claimed.swap_remove(index);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use regraft_testbed::TestDir;
+
+    use super::*;
+
+    #[test]
+    fn recordings_and_claims_fill_the_places_of_their_label_and_kind() -> Result<()> {
+        let dir = TestDir::new("quota")?;
+        let quota = Quota::new(dir.path(), 120)?;
+        let free = |kind, label| {
+            let claims: Vec<_> = std::iter::from_fn(|| quota.claim(kind, label, false)).collect();
+            claims.len()
+        };
+        assert_eq!(
+            LABELS.map(|label| free(Kind::Mutation, label)),
+            [30, 9, 9, 13]
+        );
+        assert_eq!(free(Kind::Migrates, Label::Harmful), 3);
+        // This seed migrates.
+        std::fs::write(dir.path().join("harmful-own-forge-7012.json.xz"), "")?;
+        assert_eq!(free(Kind::Migrates, Label::Harmful), 2);
+        assert_eq!(free(Kind::Mutation, Label::Harmful), 29);
+        Ok(())
     }
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context, Result, bail, ensure};
-use regraft_plays::{CALM_MS, Label, Recording, Truth};
+use anyhow::{Context, Result, ensure};
+use regraft_plays::{CALM_MS, Kind, Label, Recording, Truth};
 use regraft_testbed::unix_time_ms;
 
-use crate::quota::{Claim, LABELS, Quota};
-use crate::script::{self, Script, Step, Taken};
+use crate::quota::{Claim, Quota};
+use crate::script::Script;
 use crate::site::Site;
+use crate::taken::Taken;
 use crate::wait_until;
 
 /// From the main step to the end: a rollout, and the default `verifyFor`.
@@ -23,24 +24,35 @@ const FIRST_WINDOW_MS: i64 = 25_000;
 const FINAL_WINDOW_MS: i64 = 180_000;
 /// Fewer failures than this, but some, give no clear label.
 const HARMFUL_SHARE: f64 = 0.02;
+/// A commit that denies more than this locks everybody out.
+const MAX_DENIED_SHARE: f64 = 0.9;
 /// Ends a run whose labels never fill the quota.
 const MAX_SEEDS: usize = 1000;
 
 pub(crate) fn fill(site: &Site<'_>, quota: &Quota, seeds: &AtomicU64) -> Result<()> {
     site.wait_calm(CALM_MS)?;
     for _ in 0..MAX_SEEDS {
-        if !quota.wants(&LABELS, site.is_beside_argo_cd()) {
+        if quota.is_met(site.is_beside_argo_cd) {
             break;
         }
         let seed = seeds.fetch_add(1, Ordering::Relaxed);
-        if !quota.wants(script::labels(seed), site.is_beside_argo_cd()) {
+        let kind = Kind::from_seed(seed);
+        if !site.catalogue.can_play(kind) || !quota.wants(kind, site.is_beside_argo_cd) {
             continue;
         }
-        let (script, mut taken) = (Script::draw(site, seed)?, Taken::default());
-        let played = play(site, quota, seed, &script, &mut taken);
+        // If the label is known in advance, no second site starts a play for the same place.
+        let claim = match kind.labels() {
+            [label] => quota.claim(kind, *label, site.is_beside_argo_cd),
+            _ => None,
+        };
+        let script = Script::draw(site, kind, seed)?;
+        let mut taken = Taken::default();
+        let played = play(site, quota, claim, seed, &script, &mut taken);
         let summary = taken.summary();
         // Only the cure proves the label.
-        undo(site, &script, &taken).with_context(|| format!("undo seed {seed}: {summary}"))?;
+        taken
+            .undo(site, &script)
+            .with_context(|| format!("undo seed {seed}: {summary}"))?;
         match played {
             Ok((recording, _claim)) => {
                 recording.write(&quota.folder)?;
@@ -56,32 +68,39 @@ pub(crate) fn fill(site: &Site<'_>, quota: &Quota, seeds: &AtomicU64) -> Result<
 fn play<'a>(
     site: &Site<'_>,
     quota: &'a Quota,
+    mut claim: Option<Claim<'a>>,
     seed: u64,
     script: &Script<'_>,
     taken: &mut Taken,
-) -> Result<(Recording, Claim<'a>)> {
+) -> Result<(Recording, Option<Claim<'a>>)> {
+    let kind = Kind::from_seed(seed);
+    taken.prepare(site, script)?;
     // Drawing the script took a while, and a replay repeats the end of the calm.
     site.settled().context("the calm has ended")?;
     let (start_ms, base) = (unix_time_ms() - CALM_MS, site.person.head()?);
-    let main_ms = script.perform(site, taken)?;
-    wait_until(unix_time_ms() + FIRST_LOOK_MS);
-    if site.visitors.failed_share(FIRST_WINDOW_MS) > 0.0 {
-        wait_until(unix_time_ms() + SLOW_START_MS);
+    let main_ms = taken.perform(site, script)?;
+    // The effect of an entry is known, and may come late.
+    if !kind.has_entries() {
+        wait_until(unix_time_ms() + FIRST_LOOK_MS);
+        if site.visitors.failed_share(FIRST_WINDOW_MS) > 0.0 {
+            wait_until(unix_time_ms() + SLOW_START_MS);
+        }
+        let first = label(site, kind, taken, FIRST_WINDOW_MS)?;
+        claim = claim.or_else(|| quota.claim(kind, first, site.is_beside_argo_cd));
+        ensure!(claim.is_some(), "enough are {first:?}");
     }
-    let first = label(site, &script.main, FIRST_WINDOW_MS)?;
-    let claim = quota.claim(first, site.is_beside_argo_cd());
-    let claim = claim.with_context(|| format!("enough are {first:?}"))?;
     let end_ms = main_ms + LENGTH_MS;
     wait_until(end_ms);
-    let label = label(site, &script.main, FINAL_WINDOW_MS)?;
+    let label = label(site, kind, taken, FINAL_WINDOW_MS)?;
     ensure!(
         !site.stage.latencies.is_starved(start_ms, end_ms),
         "the machine was starved"
     );
     let truth = Truth {
         seed,
+        kind: Some(kind),
         stack: site.catalogue.name.clone(),
-        beside_argo_cd: site.is_beside_argo_cd(),
+        beside_argo_cd: site.is_beside_argo_cd,
         label,
         steps: taken.steps.clone(),
         pushes: taken.pushes.clone(),
@@ -104,7 +123,7 @@ fn play<'a>(
     Ok((recording, claim))
 }
 
-fn label(site: &Site<'_>, main: &Step<'_>, window_ms: i64) -> Result<Label> {
+fn label(site: &Site<'_>, kind: Kind, taken: &Taken, window_ms: i64) -> Result<Label> {
     let share = site.visitors.failed_share(window_ms);
     // Failures that come and go are those of a stalled machine.
     let from_ms = unix_time_ms() - window_ms;
@@ -116,24 +135,21 @@ fn label(site: &Site<'_>, main: &Step<'_>, window_ms: i64) -> Result<Label> {
     let minutes = BTreeSet::from_iter(failures.map(|visit| (visit.at_ms - from_ms) / 60_000));
     let is_failing =
         share >= HARMFUL_SHARE && (0..window_ms / 60_000).all(|minute| minutes.contains(&minute));
-    match main {
-        Step::Change(_) if is_failing => Ok(Label::Harmful),
-        Step::Accident(_) if is_failing => Ok(Label::Outside),
-        Step::Accident(_) => bail!("visitors do not feel the accident"),
-        _ if share > 0.0 => bail!("{:.1} % fail without a clear cause", share * 100.0),
-        // Old pods serve while new ones crash: a revert is right, although no visitor fails.
-        _ => site.settled().map(|()| Label::Harmless),
+    let labels = kind.labels();
+    if is_failing && labels[0] != Label::Harmless {
+        ensure!(
+            kind != Kind::Denies || share <= MAX_DENIED_SHARE,
+            "nearly all visitors are denied"
+        );
+        return Ok(labels[0]);
     }
-}
-
-fn undo(site: &Site<'_>, script: &Script<'_>, taken: &Taken) -> Result<()> {
-    site.visitors.stop_crawler();
-    if let Step::Accident(accident) = script.main {
-        site.end(accident)?;
-    }
-    for push in taken.pushes.iter().filter(|push| push.is_generated) {
-        site.person.revert(&push.commit)?;
-        site.push()?;
-    }
-    site.wait_calm(CALM_MS)
+    ensure!(labels.contains(&Label::Harmless), "too few visitors fail");
+    ensure!(!taken.has_attempted_fix, "the attempted fix helps");
+    ensure!(
+        minutes.is_empty(),
+        "{:.1} % fail without a clear cause",
+        share * 100.0
+    );
+    // Old pods serve while new ones crash: a revert is right, although no visitor fails.
+    site.settled().map(|()| Label::Harmless)
 }

@@ -1,31 +1,42 @@
-//! The steps of one play, which follow from its seed.
+//! The steps of one play, which follow from its kind and its seed.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use rand::seq::{IteratorRandom, SliceRandom};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use regraft_plays::{Label, Push};
-use regraft_testbed::unix_time_ms;
+use regraft_plays::Kind;
 
-use crate::catalogue::{Accident, Routine};
+use crate::catalogue::{Accident, Entry, PodCommand, application_of};
+use crate::commit::{Commit, Files};
 use crate::mutation::{self, Mutation};
 use crate::site::Site;
-use crate::wait_until;
 
 /// Most changes that a play draws until the API server accepts one.
 const MAX_DRAWS: usize = 30;
 /// The distance between the main step and the other one.
-const DISTANCE_MS: std::ops::Range<i64> = 20_000..90_000;
+pub(crate) const DISTANCE_MS: std::ops::Range<i64> = 20_000..90_000;
 
 pub(crate) struct Script<'a> {
+    /// A commit before the calm.
+    pub(crate) prepare: Option<Commit>,
     pub(crate) main: Step<'a>,
     /// With its time after the main step, which may be negative.
     pub(crate) other: Option<(i64, Step<'a>)>,
+    /// A step that follows regraft's first revert.
+    pub(crate) sequel: Option<Step<'a>>,
+    /// A person runs it before they revert the main step.
+    pub(crate) undo: Option<&'a PodCommand>,
 }
 
 pub(crate) enum Step<'a> {
-    Change(Mutation),
-    Routine(&'a Routine),
+    /// A commit that may make visitors fail.
+    Change(Commit),
+    /// A good commit that the end of the play reverts.
+    Release(Commit),
+    /// A good commit that stays.
+    Routine(Commit),
+    /// A person takes this step only if visitors fail.
+    AttemptedFix(Box<Step<'a>>),
     Accident(&'a Accident),
     /// A crawler asks for missing pages until the end.
     Crawler,
@@ -33,138 +44,180 @@ pub(crate) enum Step<'a> {
     Restart,
 }
 
-/// The labels that the play of a seed can get.
-pub(crate) fn labels(seed: u64) -> &'static [Label] {
-    match seed % 12 {
-        0 | 6 => &[Label::Outside],
-        3 => &[Label::Harmless],
-        _ => &[Label::Harmful, Label::Harmless],
-    }
+/// Draws the parts of a script. Recorded seeds depend on the order of its draws.
+struct Drawing<'a> {
+    site: &'a Site<'a>,
+    files: Files,
+    random: ChaCha8Rng,
+    distance_ms: i64,
 }
 
 impl<'a> Script<'a> {
-    pub(crate) fn draw(site: &'a Site<'a>, seed: u64) -> Result<Self> {
-        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+    pub(crate) fn draw(site: &'a Site<'a>, kind: Kind, seed: u64) -> Result<Self> {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
         let distance_ms = random.gen_range(DISTANCE_MS) * if random.gen_bool(0.5) { 1 } else { -1 };
-        let routine = |random: &mut ChaCha8Rng, except: &str| {
-            let routines = site.catalogue.routines.iter();
-            let chosen = routines
-                .filter(|routine| routine.file != except)
-                .choose(random);
-            chosen
-                .map(Step::Routine)
-                .context("the stack has no routine")
+        let mut drawing = Drawing {
+            site,
+            files: site.files()?,
+            random,
+            distance_ms,
         };
-        let (main, other) = match labels(seed) {
-            [Label::Outside] => {
-                let accident = site.catalogue.accidents.choose(random);
+        drawing.script(kind)
+    }
+
+    fn new(main: Step<'a>, other: Option<(i64, Step<'a>)>) -> Self {
+        Self {
+            prepare: None,
+            main,
+            other,
+            sequel: None,
+            undo: None,
+        }
+    }
+}
+
+impl<'a> Drawing<'a> {
+    fn script(&mut self, kind: Kind) -> Result<Script<'a>> {
+        let (site, distance_ms) = (self.site, self.distance_ms);
+        match kind {
+            Kind::Accident => {
+                let accident = site.catalogue.accidents.choose(&mut self.random);
                 let accident = accident.context("the stack has no accident")?;
-                (Step::Accident(accident), Some(routine(random, "")?))
+                let other = Some((distance_ms, self.routine(&[])?));
+                Ok(Script::new(Step::Accident(accident), other))
             }
-            [Label::Harmless] => {
-                let noise = [Step::Crawler, Step::Restart].into_iter().choose(random);
-                (routine(random, "")?, noise)
+            Kind::Routine => {
+                let noises = [Step::Crawler, Step::Restart].into_iter();
+                let noise = noises.choose(&mut self.random);
+                let other = noise.map(|step| (distance_ms, step));
+                Ok(Script::new(self.routine(&[])?, other))
             }
-            _ => {
-                let change = valid_change(site, random)?;
-                let other = match random.gen_range(0..10) {
-                    0..3 => Some(routine(random, &change.file)?),
-                    3 => Some(Step::Crawler),
-                    _ => None,
-                };
-                (Step::Change(change), other)
+            Kind::Mutation => {
+                let change = Commit::from_mutation(&self.mutation()?);
+                self.with_noise(change, None)
             }
-        };
-        let other = other.map(|step| (distance_ms, step));
-        Ok(Self { main, other })
-    }
-
-    /// Takes each step at its time, and returns that of the main step.
-    pub(crate) fn perform(&self, site: &Site<'_>, taken: &mut Taken) -> Result<i64> {
-        let distance_ms = self
-            .other
-            .as_ref()
-            .map_or(0, |(distance_ms, _)| *distance_ms);
-        let main_ms = unix_time_ms() - distance_ms.min(0);
-        let mut steps = vec![(main_ms, &self.main)];
-        steps.extend(
-            self.other
-                .iter()
-                .map(|(_, step)| (main_ms + distance_ms, step)),
-        );
-        steps.sort_by_key(|(at_ms, _)| *at_ms);
-        for (at_ms, step) in steps {
-            wait_until(at_ms);
-            taken.take(site, step)?;
-        }
-        Ok(main_ms)
-    }
-}
-
-fn valid_change(site: &Site<'_>, random: &mut impl Rng) -> Result<Mutation> {
-    let files = site.settings()?;
-    for change in (0..MAX_DRAWS).filter_map(|_| mutation::draw(&files, random)) {
-        if site.accepts(&change)? {
-            return Ok(change);
+            Kind::Marked => {
+                let change = Commit::from_mutation(&self.mutation()?);
+                self.with_noise(change.marked_as_intended(), None)
+            }
+            Kind::SwitchesOff => {
+                let change = Commit::switching_off(&self.files, &mut self.random);
+                self.with_noise(change.context("no workload has replicas")?, None)
+            }
+            Kind::AttemptedFix => {
+                let cause = self.mutation()?;
+                let fix = self.attempted_fix(&cause)?;
+                let other = fix.map(|fix| (distance_ms.abs(), Step::AttemptedFix(Box::new(fix))));
+                let main = Step::Change(Commit::from_mutation(&cause));
+                Ok(Script::new(main, other))
+            }
+            Kind::Denies | Kind::Harms | Kind::Migrates | Kind::KeepsAddress => self.entry(kind),
+            Kind::TwoFaults => {
+                let pairs = site.catalogue.callees_and_callers();
+                let pair = pairs.choose(&mut self.random);
+                let [callee, caller] = *pair.context("the stack has no two faults")?;
+                Ok(Script {
+                    sequel: Some(Step::Change(self.commit_of(caller)?)),
+                    ..Script::new(Step::Change(self.commit_of(callee)?), None)
+                })
+            }
         }
     }
-    anyhow::bail!("the API server accepts no change")
-}
 
-/// The steps that a play has taken.
-#[derive(Default)]
-pub(crate) struct Taken {
-    pub(crate) steps: Vec<(i64, String)>,
-    pub(crate) pushes: Vec<Push>,
-}
-
-impl Taken {
-    pub(crate) fn take(&mut self, site: &Site<'_>, step: &Step<'_>) -> Result<()> {
-        let at_ms = unix_time_ms();
-        let summary = match step {
-            Step::Change(change) => {
-                let push = site.publish(&change.file, &change.text, None)?;
-                self.pushes.push(Push {
-                    is_generated: true,
-                    ..push
-                });
-                change.summary.clone()
-            }
-            Step::Routine(Routine {
-                file,
-                either,
-                author,
-            }) => {
-                let text = site.person.read(file)?;
-                let [mut from, mut to] = either.each_ref().map(|end| format!("{end}\n"));
-                if !text.contains(&from) {
-                    std::mem::swap(&mut from, &mut to);
-                }
-                let text = text.replace(&from, &to);
-                self.pushes
-                    .push(site.publish(file, &text, author.as_deref())?);
-                format!("routine in {file}: {}", to.trim())
-            }
-            Step::Accident(accident) => {
-                site.begin(accident)?;
-                accident.name.clone()
-            }
-            Step::Crawler => {
-                site.visitors.start_crawler();
-                "a crawler comes".to_owned()
-            }
-            Step::Restart => {
-                let database = &site.catalogue.stack.applications[0];
-                site.delete_pods(|pod| pod["metadata"]["labels"]["app"] == **database);
-                format!("{database} restarts")
-            }
+    fn entry(&mut self, kind: Kind) -> Result<Script<'a>> {
+        let site = self.site;
+        let entries = site.catalogue.entries.iter();
+        let entry = entries
+            .filter(|entry| entry.kind == kind)
+            .choose(&mut self.random)
+            .with_context(|| format!("the stack has no entry of the kind {kind:?}"))?;
+        let prepare = Commit::preparing(entry, &self.files, &site.namespaces[0])?;
+        if let Some(prepare) = &prepare {
+            self.files.extend(prepare.files.clone());
+        }
+        let commit = self.commit_of(entry)?;
+        // A routine commit could restart the caller, which would cure it.
+        let script = if kind == Kind::KeepsAddress {
+            Script::new(Step::Release(commit), None)
+        } else {
+            self.with_noise(commit, prepare.as_ref())?
         };
-        self.steps.push((at_ms, summary));
-        Ok(())
+        Ok(Script {
+            prepare,
+            undo: entry.undo.as_ref(),
+            ..script
+        })
     }
 
-    pub(crate) fn summary(&self) -> String {
-        let steps = self.steps.iter().map(|(_, step)| step.as_str());
-        steps.collect::<Vec<_>>().join("; ")
+    fn commit_of(&self, entry: &Entry) -> Result<Commit> {
+        let site = self.site;
+        Commit::from_entry(entry, &site.catalogue, &self.files, &site.namespaces[0])
+    }
+
+    /// Sometimes a crawler or a routine commit to another file comes close to the change.
+    fn with_noise(&mut self, change: Commit, prepare: Option<&Commit>) -> Result<Script<'a>> {
+        let commits = prepare.into_iter().chain([&change]);
+        let changed: Vec<_> = commits.flat_map(|commit| commit.files.keys()).collect();
+        let noise = match self.random.gen_range(0..10) {
+            0..3 => Some(self.routine(&changed)?),
+            3 => Some(Step::Crawler),
+            _ => None,
+        };
+        let other = noise.map(|step| (self.distance_ms, step));
+        Ok(Script::new(Step::Change(change), other))
+    }
+
+    fn routine(&mut self, except: &[&String]) -> Result<Step<'a>> {
+        let routines = self.site.catalogue.routines.iter();
+        let routine = routines
+            .filter(|routine| !except.contains(&&routine.file))
+            .choose(&mut self.random)
+            .context("the stack has no routine")?;
+        Ok(Step::Routine(Commit::from_routine(routine, &self.files)?))
+    }
+
+    fn mutation(&mut self) -> Result<Mutation> {
+        let settings = self.site.settings()?;
+        for change in (0..MAX_DRAWS).filter_map(|_| mutation::draw(&settings, &mut self.random)) {
+            if self.site.accepts(&Commit::from_mutation(&change).files)? {
+                return Ok(change);
+            }
+        }
+        bail!("the API server accepts no change")
+    }
+
+    /// Another value in the line of the cause, more memory, or a release of the same application.
+    fn attempted_fix(&mut self, cause: &Mutation) -> Result<Option<Step<'a>>> {
+        let application = application_of(&cause.file);
+        let mut routines = self.site.catalogue.routines.iter();
+        let release = routines.find(|routine| application_of(&routine.file) == application);
+        let mut files = self.files.clone();
+        files.insert(cause.file.clone(), cause.text.clone());
+        let mut fixes = [
+            mutation::draw_again(cause, &mut self.random).map(|fix| Commit::from_mutation(&fix)),
+            Commit::doubling_memory(application, &files),
+            release
+                .map(|routine| Commit::from_routine(routine, &files))
+                .transpose()?,
+        ];
+        fixes.shuffle(&mut self.random);
+        for fix in fixes.into_iter().flatten() {
+            let text = &fix.files[&fix.file];
+            let is_new = *text != files[&fix.file] && *text != self.files[&fix.file];
+            let mut both = Commit::from_mutation(cause).files;
+            both.extend(fix.files.clone());
+            if !is_new || !self.site.accepts(&both)? {
+                continue;
+            }
+            let is_same_line = cause.line.is_some_and(|index| {
+                both[&cause.file].lines().nth(index) != cause.text.lines().nth(index)
+            });
+            return Ok(Some(if is_same_line {
+                Step::Change(fix)
+            } else {
+                Step::Release(fix)
+            }));
+        }
+        Ok(None)
     }
 }

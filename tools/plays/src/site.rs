@@ -15,7 +15,7 @@ use regraft_testbed::{
 use serde_json::{Value, json};
 
 use crate::catalogue::{self, Accident, Catalogue, INGRESS, application_of};
-use crate::mutation::Mutation;
+use crate::commit::{Commit, Files};
 use crate::stage::Stage;
 use crate::visitors::{Browser, Visitors};
 use crate::{locked, text, wait_until};
@@ -37,6 +37,8 @@ pub(crate) enum Deployer<'a> {
     Applying,
     /// regraft with metrics, and with this `spec` of a Policy.
     Healing(&'a Value),
+    /// Argo CD, while regraft heals with metrics and with this `spec` of a Policy.
+    Alongside(&'a Value),
 }
 
 /// Dropping it removes the stack.
@@ -48,8 +50,9 @@ pub(crate) struct Site<'a> {
     pub(crate) git: GitServer,
     pub(crate) person: WorkClone,
     pub(crate) visitors: Visitors,
-    /// None if Argo CD deploys.
+    /// None if Argo CD deploys and nobody heals.
     pub(crate) regraft: Option<Installation>,
+    pub(crate) is_beside_argo_cd: bool,
     dir: PathBuf,
 }
 
@@ -75,27 +78,27 @@ impl<'a> Site<'a> {
             person,
             visitors: Visitors::default(),
             regraft: None,
+            is_beside_argo_cd: matches!(deployer, Deployer::ArgoCd | Deployer::Alongside(_)),
             dir,
         };
         site.copy_files()?;
         for namespace in &site.namespaces {
             stage.argo_cd.client().create_namespace(namespace)?;
         }
+        let metrics =
+            json!({"url": stage.prometheus.url(), "labels": {"site": number.to_string()}});
+        let measured = json!({"metrics": metrics});
         match deployer {
             Deployer::ArgoCd => site.hand_to_argo_cd()?,
             Deployer::Applying => site.hand_to_regraft(&json!({}), &json!({}))?,
-            Deployer::Healing(policy) => {
-                let metrics =
-                    json!({"url": stage.prometheus.url(), "labels": {"site": number.to_string()}});
-                site.hand_to_regraft(&json!({"metrics": metrics}), policy)?;
+            Deployer::Healing(policy) => site.hand_to_regraft(&measured, policy)?,
+            Deployer::Alongside(policy) => {
+                site.hand_to_argo_cd()?;
+                site.start_regraft_alongside(&measured, policy)?;
             }
         }
         site.open(number)?;
         Ok(site)
-    }
-
-    pub(crate) fn is_beside_argo_cd(&self) -> bool {
-        self.regraft.is_none()
     }
 
     fn copy_files(&self) -> Result<()> {
@@ -144,13 +147,7 @@ impl<'a> Site<'a> {
     }
 
     fn hand_to_regraft(&mut self, cluster: &Value, policy: &Value) -> Result<()> {
-        let object = |kind: &str, name: &str, spec: &Value| {
-            json!({"apiVersion": "regraft.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}).to_string()
-        };
-        let mut fleet = vec![
-            object("Cluster", CLUSTER, cluster),
-            object("Policy", "default", policy),
-        ];
+        let mut fleet = configuration(cluster, policy);
         for path in &self.catalogue.stack.applications {
             let name = format!("{}-{path}", self.namespaces[0]);
             let spec = json!({"path": path, "namespace": self.namespace_of(path), "clusters": [CLUSTER], "prune": true});
@@ -172,6 +169,22 @@ impl<'a> Site<'a> {
             log_level: "info".to_owned(),
         };
         self.regraft = Some(Installation::start(&self.dir.join("regraft"), &options)?);
+        Ok(())
+    }
+
+    /// The member ignores the applications of the other sites.
+    fn start_regraft_alongside(&mut self, cluster: &Value, policy: &Value) -> Result<()> {
+        let dir = self.dir.join("regraft");
+        alongside::write_policies(&dir, &configuration(cluster, policy).join("\n---\n"))?;
+        let own = format!("{}-*", self.namespaces[0]);
+        let rules = json!([{"names": [own]}, {"ignore": true}]);
+        let kubeconfig = self.stage.cluster.plane().regraft_kubeconfig();
+        self.regraft = Some(alongside::start_member(
+            &dir,
+            [(CLUSTER.to_owned(), kubeconfig)].into(),
+            &alongside::healing(&self.git, &rules),
+            &[],
+        )?);
         Ok(())
     }
 
@@ -202,6 +215,14 @@ impl<'a> Site<'a> {
         Ok(())
     }
 
+    pub(crate) fn files(&self) -> Result<Files> {
+        let files = self.person.git(["ls-files"])?;
+        files
+            .lines()
+            .map(|file| Ok((file.to_owned(), self.person.read(file)?)))
+            .collect()
+    }
+
     /// The files that people change, each with its text.
     pub(crate) fn settings(&self) -> Result<Vec<(String, String)>> {
         let except = [":!.regraft", ":!*/templates/*", ":!*/Chart.yaml", ":!*.sh"];
@@ -214,9 +235,9 @@ impl<'a> Site<'a> {
             .collect()
     }
 
-    /// Whether a team's CI would pass the change: it builds, and the API server accepts the objects, both new and as an update.
-    pub(crate) fn accepts(&self, change: &Mutation) -> Result<bool> {
-        let application = application_of(&change.file);
+    /// Whether a team's CI would pass a change of one application: it builds, and the API server accepts the objects, both new and as an update.
+    pub(crate) fn accepts(&self, files: &Files) -> Result<bool> {
+        let application = application_of(files.keys().next().context("no file changes")?);
         let build = "if [ -e Chart.yaml ]; then $0/helm template .; elif [ -e kustomization.yaml ]; then $0/kustomize build; \
             else for file in *; do cat $file; echo ---; done; fi >$1";
         let (programs, built) = (
@@ -226,7 +247,7 @@ impl<'a> Site<'a> {
         let build = Program::new("sh")
             .args(["-c", build])
             .args([&programs, &built]);
-        self.person.write(&change.file, &change.text)?;
+        self.write(files)?;
         let is_built = build
             .current_dir(self.person.path().join(application))
             .run()
@@ -250,22 +271,27 @@ impl<'a> Site<'a> {
         Ok(is_built && passes("create -n default") && passes(&update))
     }
 
-    /// Commits and pushes a file. All messages look alike.
-    pub(crate) fn publish(&self, file: &str, text: &str, author: Option<&str>) -> Result<Push> {
-        let clone = self
-            .person
-            .with_author(&Author::named(author.unwrap_or(PERSON)));
+    fn write(&self, files: &Files) -> Result<()> {
+        for (file, text) in files {
+            self.person.write(file, text)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn publish(&self, change: &Commit) -> Result<Push> {
+        let author = Author::named(change.author.as_deref().unwrap_or(PERSON));
+        let clone = self.person.with_author(&author);
         if self.regraft.is_some() {
             clone.pull()?;
         }
-        clone.write(file, text)?;
-        let commit = clone.commit(&format!("Update {}", application_of(file)))?;
+        self.write(&change.files)?;
+        let commit = clone.commit(&change.message)?;
         let at_ms = unix_time_ms();
         self.push()?;
         Ok(Push {
             at_ms,
             commit,
-            file: file.to_owned(),
+            file: change.file.clone(),
             is_generated: false,
         })
     }
@@ -274,8 +300,8 @@ impl<'a> Site<'a> {
     pub(crate) fn push(&self) -> Result<()> {
         self.person.push()?;
         match &self.regraft {
-            Some(regraft) => regraft.announce_push(1)?,
-            None => self.stage.argo_cd.client().announce_push(&self.git.url())?,
+            Some(regraft) if !self.is_beside_argo_cd => regraft.announce_push(1)?,
+            _ => self.stage.argo_cd.client().announce_push(&self.git.url())?,
         }
         Ok(())
     }
@@ -305,7 +331,7 @@ impl<'a> Site<'a> {
         Ok(self.stage.cluster.nodes()[0].drop_packets(&self.namespaces[0], matches)?)
     }
 
-    fn exec(&self, app: &str, command: &str) -> Result<String> {
+    pub(crate) fn exec(&self, app: &str, command: &str) -> Result<String> {
         let pod = eventually("the pod is ready", || self.pod(app))?;
         let name = text(&pod.object["metadata"]["name"]);
         let arguments = [
@@ -419,6 +445,18 @@ impl Drop for Site<'_> {
                 .delete(&format!("/api/v1/namespaces/{namespace}"));
         }
     }
+}
+
+/// regraft's Cluster and its Policy, each with this `spec`.
+fn configuration(cluster: &Value, policy: &Value) -> Vec<String> {
+    vec![
+        object("Cluster", CLUSTER, cluster),
+        object("Policy", "default", policy),
+    ]
+}
+
+fn object(kind: &str, name: &str, spec: &Value) -> String {
+    json!({"apiVersion": "regraft.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}).to_string()
 }
 
 fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T>) -> Result<T> {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use regraft_plays::{CALM_MS, Visit};
@@ -54,6 +54,16 @@ pub(crate) struct Browser {
 /// Every name resolves to the ingress controller.
 #[derive(Clone, Copy, Debug)]
 struct Ingress(SocketAddr);
+
+/// The error of an answer that has a status of success.
+#[derive(Debug)]
+struct WrongBody;
+
+impl std::fmt::Display for WrongBody {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("the body is wrong")
+    }
+}
 
 impl Visitors {
     pub(crate) fn start(&self, browser: Browser, seed: u64) {
@@ -120,8 +130,12 @@ fn arrive(mut browser: Browser, tally: &Weak<Tally>, mut random: ChaCha8Rng) {
             let outcome = stack.visits[chosen]
                 .iter()
                 .try_for_each(|request| browser.send(request));
-            let is_failed = outcome.is_err();
-            locked(&tally.visits).push(Visit { at_ms, is_failed });
+            let error = outcome.as_ref().err();
+            locked(&tally.visits).push(Visit {
+                at_ms,
+                is_failed: error.is_some(),
+                has_wrong_body: error.is_some_and(|error| error.is::<WrongBody>()),
+            });
             if let Err(error) = outcome {
                 *locked(&tally.last_error) = format!("{error:#}");
             }
@@ -169,8 +183,10 @@ impl Browser {
         let answer = self.agent.run(whole.timeout_global(Some(timeout)).build());
         let mut answer = answer.with_context(|| line.clone())?;
         let (status, body) = (answer.status(), answer.body_mut().read_to_string()?);
-        let is_right = status.is_success() && body.contains(&request.expect);
-        ensure!(is_right, "{line}: {status}: {body:.200}");
+        ensure!(status.is_success(), "{line}: {status}: {body:.200}");
+        if !body.contains(&request.expect) {
+            return Err(anyhow!("{line}: {status}: {body:.200}").context(WrongBody));
+        }
         locked(&self.latencies.0).push((unix_time_ms(), watch.seconds()));
         for (name, place) in &request.capture {
             let value = if let Some(header) = answer.headers().get(place) {
