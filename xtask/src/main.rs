@@ -81,13 +81,13 @@ enum Command {
     },
     /// Play seeded faults on real programs, and record them
     Plays {
-        /// The folder for the recordings, --seed N, --count N, --jobs N; see --help after --
+        /// The folder for the recordings, --seed N, --count N, --jobs N, --live; see --help after --
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
     /// Replay the recorded plays through the engine, and print the score
     Replay {
-        /// Parts of the names of recordings, --story, --folder DIR, -o json; see --help after --
+        /// Parts of the names of recordings, --story, --folder DIR, --confirm-for 30s, -o json; see --help after --
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },

@@ -51,10 +51,7 @@ fn prolong_series(series: &mut Series, start_ms: i64) {
     if calm < 2 || calm == times.len() && times[calm - 1] < start_ms + CALM_MS / 2 {
         return;
     }
-    let suffixes = ["_total", "_count", "_sum", "_bucket"];
-    let is_counter = suffixes
-        .iter()
-        .any(|suffix| series.labels["__name__"].ends_with(suffix));
+    let is_counter = series.is_counter();
     let mut values: Vec<f64> = series
         .values
         .iter()

@@ -7,8 +7,8 @@ use anyhow::Result;
 use regraft_engine::{Effect, Event};
 use regraft_manifests::{Builds, Reader};
 use regraft_model::git::Snapshot;
-use regraft_model::{Application, RepositoryName, Revision, Timestamp};
-use regraft_plays::Recording;
+use regraft_model::{Application, RepositoryName, Revision, Seconds, Timestamp};
+use regraft_plays::{Push, Recording, undone_by};
 use regraft_repo::{Config, Permit, Repository};
 use regraft_testbed::BareRepository;
 
@@ -20,10 +20,16 @@ pub(crate) struct Git<'a> {
     repository: Repository,
     remote: BareRepository,
     builds: &'a Builds,
+    confirm_for: Seconds,
 }
 
 impl<'a> Git<'a> {
-    pub(crate) fn open(recording: &'a Recording, dir: &Path, builds: &'a Builds) -> Result<Self> {
+    pub(crate) fn open(
+        recording: &'a Recording,
+        dir: &Path,
+        builds: &'a Builds,
+        confirm_for: Seconds,
+    ) -> Result<Self> {
         let bundle = data_encoding::BASE64.decode(recording.bundle.as_bytes())?;
         std::fs::write(dir.join("bundle"), bundle)?;
         let remote = BareRepository::create(&dir.join("remote"))?;
@@ -36,6 +42,7 @@ impl<'a> Git<'a> {
             repository,
             remote,
             builds,
+            confirm_for,
         })
     }
 
@@ -51,6 +58,11 @@ impl<'a> Git<'a> {
                 .map_or(&self.recording.base, |push| &push.commit)
                 .clone(),
         )
+    }
+
+    /// The pushes that a commit of regraft takes back.
+    pub(crate) fn undone_by(&self, repair: &Revision) -> Result<Vec<&'a Push>> {
+        undone_by(&self.remote, &repair.0, &self.recording.truth.pushes)
     }
 
     pub(crate) fn answer(&mut self, effect: Effect, now: Timestamp) -> Result<Option<Event>> {
@@ -136,7 +148,8 @@ impl<'a> Git<'a> {
         let mut snapshot = self.repository.snapshot(revision)?;
         // The recorded member only observed.
         for file in snapshot.config.files.values_mut() {
-            file.bytes = in_mode_auto(&String::from_utf8_lossy(&file.bytes))?.into();
+            file.bytes =
+                in_mode_auto(&String::from_utf8_lossy(&file.bytes), self.confirm_for)?.into();
         }
         let (fleet, _) = regraft_render::configuration(name, &snapshot.config);
         let followed = recorded
@@ -160,12 +173,14 @@ impl<'a> Git<'a> {
 }
 
 /// The recorder writes each object as JSON.
-fn in_mode_auto(fleet: &str) -> Result<String> {
+fn in_mode_auto(fleet: &str, confirm_for: Seconds) -> Result<String> {
     let mut objects = Vec::new();
     for text in fleet.split("\n---\n") {
         let mut object: serde_json::Value = serde_json::from_str(text)?;
         if object["kind"] == "Application" {
             object["spec"]["mode"] = "auto".into();
+        } else if object["kind"] == "Policy" {
+            object["spec"]["confirmFor"] = confirm_for.to_string().into();
         }
         objects.push(object.to_string());
     }

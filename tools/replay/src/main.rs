@@ -7,10 +7,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Parser, ValueEnum};
 use regraft_manifests::Builds;
+use regraft_model::{Policy, Seconds};
 use regraft_plays::Recording;
 use regraft_replay::{Outcome, Score, backtest, recordings, replay};
 
-/// Replays recorded plays with default settings, and prints the score
+/// Replays recorded plays, and prints the score
 #[derive(Parser)]
 #[command(name = "replay")]
 struct Options {
@@ -25,6 +26,9 @@ struct Options {
     /// Score `regraft backtest`, which has only Git and the metrics
     #[arg(long)]
     backtest: bool,
+    /// The Policy's `confirmFor`
+    #[arg(long, value_name = "DURATION", default_value_t = Policy::default().confirm_for, value_parser = duration)]
+    confirm_for: Seconds,
     /// How the score is printed
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -60,13 +64,18 @@ fn main() -> Result<()> {
     Ok(())
 }
 
+fn duration(text: &str) -> Result<Seconds, &'static str> {
+    let seconds = Seconds::parse(text).filter(|seconds| seconds.0 > 0);
+    seconds.ok_or("write a duration such as 30s or 2m")
+}
+
 fn replay_all(options: &Options, files: &[PathBuf]) -> Result<Vec<Outcome>> {
     let (next, builds) = (AtomicUsize::new(0), Builds::default());
     let work = || -> Result<Vec<Outcome>> {
         let mut outcomes = Vec::new();
         while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
             let play = if options.backtest { backtest } else { replay };
-            let outcome = play(Recording::read(file)?, &builds);
+            let outcome = play(Recording::read(file)?, &builds, options.confirm_for);
             let outcome = outcome.with_context(|| format!("replay {}", file.display()))?;
             match options.output {
                 Output::Table if options.story => println!("{outcome:#}"),

@@ -8,18 +8,20 @@ use regraft_engine::{
     Effect, Engine, Event, Proof, ProposeOutcome, Role, Settings, TrackedRepository,
 };
 use regraft_manifests::Builds;
-use regraft_model::{MemberId, Mode, Seconds, Timestamp};
+use regraft_model::git::CommitOutcome;
+use regraft_model::{MemberId, Mode, Policy, Seconds, Timestamp};
 use regraft_plays::{CLUSTER, Recording};
 use regraft_state::command::{COMMAND_FORMAT, Envelope, NEWEST_FORMAT, Stamped};
 use regraft_state::operation::{Operation, RaiseFormat, Request};
 use regraft_state::store::Memory;
 use regraft_testbed::TestDir;
 
-use crate::calm;
 use crate::cluster::Cluster;
+use crate::coincidence::is_coincidence;
 use crate::git::{BRANCH, Git, REPOSITORY};
 use crate::meter::Meter;
-use crate::score::Outcome;
+use crate::outcome::Outcome;
+use crate::{calm, future};
 
 const MEMBER: MemberId = MemberId(1);
 /// The default `pollInterval`.
@@ -40,12 +42,15 @@ struct Member<'a> {
     now: Timestamp,
 }
 
-/// Replays one recording in mode `auto`.
+/// Replays one recording in mode `auto`, with the default Policy but for `confirm_for`.
 ///
 /// # Errors
 /// If a program cannot start, or a build or a query fails.
-pub fn replay(recording: Recording, builds: &Builds) -> Result<Outcome> {
-    with_member(recording, builds, |member, recording| {
+pub fn replay(mut recording: Recording, builds: &Builds, confirm_for: Seconds) -> Result<Outcome> {
+    let is_coincidence = is_coincidence(&recording);
+    future::prolong(&mut recording);
+    with_member(recording, builds, confirm_for, |member, recording| {
+        member.outcome.is_coincidence = is_coincidence;
         member.run_until(Timestamp(recording.start_ms))?;
         let statuses = &member.engine.view().statuses;
         let is_ready =
@@ -63,8 +68,8 @@ pub fn replay(recording: Recording, builds: &Builds) -> Result<Outcome> {
 ///
 /// # Errors
 /// As [`replay`].
-pub fn backtest(recording: Recording, builds: &Builds) -> Result<Outcome> {
-    with_member(recording, builds, |member, recording| {
+pub fn backtest(recording: Recording, builds: &Builds, confirm_for: Seconds) -> Result<Outcome> {
+    with_member(recording, builds, confirm_for, |member, recording| {
         member.run_until(member.now.plus(POLL))?;
         let backtest = Backtest {
             cluster: CLUSTER.into(),
@@ -96,16 +101,17 @@ pub fn backtest(recording: Recording, builds: &Builds) -> Result<Outcome> {
 fn with_member(
     mut recording: Recording,
     builds: &Builds,
+    confirm_for: Seconds,
     play: impl FnOnce(&mut Member<'_>, &Recording) -> Result<()>,
 ) -> Result<Outcome> {
     calm::prolong(&mut recording);
     let dir = TestDir::new("replay")?;
     let cluster = Cluster::new(std::mem::take(&mut recording.objects), &recording.logs);
     let mut member = Member {
-        engine: engine(&recording, cluster.installation.clone()),
+        engine: engine(&recording, cluster.installation.clone(), confirm_for),
         store: Memory::default(),
         index: 0,
-        git: Git::open(&recording, dir.path(), builds)?,
+        git: Git::open(&recording, dir.path(), builds, confirm_for)?,
         meter: Meter::start(dir.path(), &recording.series)?,
         cluster,
         outcome: Outcome::new(&recording.truth),
@@ -116,7 +122,7 @@ fn with_member(
     Ok(member.outcome)
 }
 
-fn engine(recording: &Recording, installation: String) -> Engine {
+fn engine(recording: &Recording, installation: String, confirm_for: Seconds) -> Engine {
     let own = (!recording.truth.beside_argo_cd).then(|| TrackedRepository {
         name: REPOSITORY.into(),
         branch: BRANCH.into(),
@@ -132,6 +138,10 @@ fn engine(recording: &Recording, installation: String) -> Engine {
     });
     engine.enable_logs();
     if recording.truth.beside_argo_cd {
+        let policy = Policy {
+            confirm_for,
+            ..Policy::default()
+        };
         engine.enable_alongside(regraft_alongside::Settings {
             hubs: [CLUSTER.into()].into(),
             git: vec![GitAccess {
@@ -141,6 +151,7 @@ fn engine(recording: &Recording, installation: String) -> Engine {
                 branch_template: Default::default(),
                 signing: Signing::Unsigned,
             }],
+            policies: [("default".to_owned(), (policy, None))].into(),
             rules: vec![Rule {
                 mode: Some(Mode::Auto),
                 ..Rule::default()
@@ -251,6 +262,22 @@ impl Member<'_> {
             }
             Effect::CountClosely { namespaces, .. } => self.meter.counted_closely = namespaces,
             Effect::Focus { workloads, .. } => self.meter.focus = workloads,
+            Effect::Commit { ref request, .. } => {
+                let request = request.clone();
+                let answer = self.git.answer(effect, self.now)?;
+                if let Some(Event::Committed {
+                    incident,
+                    outcome: CommitOutcome::Committed(commit),
+                    ..
+                }) = &answer
+                {
+                    let incident = &self.engine.view().incidents[incident];
+                    let undone = self.git.undone_by(commit)?;
+                    self.outcome
+                        .note_commit(incident, &request, &undone, self.now);
+                }
+                answers.extend(answer);
+            }
             other => answers.extend(self.git.answer(other, self.now)?),
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 use regraft_manifests::Builds;
+use regraft_model::{Policy, Seconds};
 use regraft_plays::Recording;
 use regraft_replay::{Outcome, backtest, replay};
 
@@ -9,12 +10,15 @@ fn expect_right(names: &[&str]) -> Result<()> {
     expect_right_by(replay, names)
 }
 
-fn expect_right_by(play: fn(Recording, &Builds) -> Result<Outcome>, names: &[&str]) -> Result<()> {
+fn expect_right_by(
+    play: fn(Recording, &Builds, Seconds) -> Result<Outcome>,
+    names: &[&str],
+) -> Result<()> {
     let folder = regraft_testbed::checkout().join("tests/stacks/recordings");
     let builds = Builds::default();
     for name in names {
         let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
-        let outcome = play(recording, &builds)?;
+        let outcome = play(recording, &builds, Policy::default().confirm_for)?;
         ensure!(outcome.is_right(), "{outcome:#}");
     }
     Ok(())
