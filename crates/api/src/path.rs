@@ -91,7 +91,7 @@ pub(crate) fn calls(view: &View, cluster: &ClusterName, origins: &[&ObjectKey]) 
     path.retain(|service| is_origin(service));
     let mut calls = Vec::new();
     for origin in &path {
-        calls.extend(origin.calls.iter().map(|name| {
+        calls.extend(origin.calls.union(&origin.failing_calls).map(|name| {
             let callee = services.iter().find(|callee| answers(callee, name));
             Call {
                 from: origin.workload.qualified_name(),

@@ -336,7 +336,7 @@ pub struct ServiceStatus {
     /// The services that it calls; at most [`ServiceStatus::MAX_CALLS`].
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub calls: BTreeSet<String>,
-    /// Those whose calls fail now, by client metrics or error lines.
+    /// Those whose calls fail now, by client metrics or error lines. A name without a `/` is a host outside the cluster.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub failing_calls: BTreeSet<String>,
     /// The kinds of impact that regraft would see now. The absence of any other kind proves nothing.

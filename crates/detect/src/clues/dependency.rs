@@ -1,13 +1,13 @@
 //! Clues about the dependencies of running containers: other services, name resolution, certificates and disk space.
 
 use super::outside_error::{
-    LAST_LINES, Message, OutsideError, is_in_name, last_words, outside_error_of, parse_error,
+    LAST_LINES, Message, OutsideError, checksum_name, last_words, outside_error_of, parse_error,
+    server,
 };
 use super::{Scene, Suspect, callees, contains_any, unless_commit};
 use crate::census::Downtime;
 use crate::container::{ContainerStatus, is_start_error, time};
 use crate::view::Age;
-use regraft_model::text::redact;
 use regraft_model::{Cause, Clue, Object, Observation, Seconds, Timestamp};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -264,12 +264,10 @@ fn paraphrase(error: &OutsideError, subject: impl Fn(&str) -> String) -> String 
 fn alias(scene: &Scene<'_>, host: &str) -> String {
     let own = scene.view.workload.namespace();
     let services = callees::known_callees(scene.census, own, &BTreeSet::new(), host);
-    services.into_iter().next().unwrap_or_else(|| {
-        let checksum = host.bytes().fold(0_u16, |sum, byte| {
-            sum.wrapping_mul(251).wrapping_add(byte.into())
-        });
-        format!("outside host {checksum:04x}")
-    })
+    services
+        .into_iter()
+        .next()
+        .unwrap_or_else(|| checksum_name(host))
 }
 
 /// Whether a release asks for a Service that does not exist. CoreDNS passes such a name on, and answers SERVFAIL if it has no
@@ -310,15 +308,4 @@ fn worked_before(scene: &Scene<'_>, pods: &[&Object], error: &OutsideError) -> b
             })
         }
     }
-}
-
-/// The host of the first URL in a line.
-fn server(line: &str) -> Option<String> {
-    let line = redact(line);
-    let (_, url) = line.split_once("://")?;
-    let host = url.split(['/', ' ', '"']).next()?.rsplit('@').next()?;
-    host.split(|c| !is_in_name(c))
-        .next()
-        .filter(|name| !name.is_empty())
-        .map(str::to_owned)
 }

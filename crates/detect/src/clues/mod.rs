@@ -15,7 +15,8 @@ mod registry;
 
 pub(crate) use callees::known_callees;
 pub(crate) use outside_error::{
-    OutsideError, crashes, is_final_line, is_in_name, outside_error_of,
+    OutsideError, checksum_name, crashes, is_final_line, is_in_name, outside_error_of,
+    unreachable_host,
 };
 pub(crate) use placement::{refused_creation, unhealthy_node};
 pub use recovery::RecoveryGrace;

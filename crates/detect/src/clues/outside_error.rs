@@ -41,6 +41,8 @@ const UNREACHABLE: &[&str] = &[
     "network is unreachable",
     "connection reset",
 ];
+/// A call got no answer in time. Such a line may be about a slow host, so it explains no crash.
+const TIMED_OUT: &[&str] = &["timed out", "timeout", "deadline exceeded"];
 /// Words that stand right before the name of a host that was not found.
 const BEFORE_HOST: [&str; 4] = [
     "lookup ",
@@ -142,6 +144,43 @@ pub(super) fn parse_error(line: &str) -> Option<OutsideError> {
     }
 }
 
+/// The host that a line says its program could not reach, without a port. It is log text.
+pub(crate) fn unreachable_host(line: &str) -> Option<String> {
+    let line = &line.to_lowercase();
+    match parse_error(line) {
+        Some(OutsideError::UnknownHost(host)) if !host.is_empty() => return Some(host),
+        Some(OutsideError::UnknownHost(_) | OutsideError::Unreachable(_)) => {}
+        None if contains_any(line, UNREACHABLE) || contains_any(line, TIMED_OUT) => {}
+        _ => return None,
+    }
+    // The address that was dialled comes last, because it is often only the IP address of the name in the URL.
+    let in_python = || line.split_once("(host='").map(|(_, rest)| rest);
+    let host = server(line).or_else(|| {
+        let rest = in_python().or_else(|| address(line))?;
+        rest.split(|c| !is_in_name(c)).next().map(str::to_owned)
+    })?;
+    (!OWN_POD.contains(&host.as_str())).then_some(host)
+}
+
+/// A name for a host in a log that may be replicated, because it does not reveal the host.
+pub(crate) fn checksum_name(host: &str) -> String {
+    let checksum = host.bytes().fold(0_u16, |sum, byte| {
+        sum.wrapping_mul(251).wrapping_add(byte.into())
+    });
+    format!("outside host {checksum:04x}")
+}
+
+/// The host of the first URL in a line.
+pub(super) fn server(line: &str) -> Option<String> {
+    let line = redact(line);
+    let (_, url) = line.split_once("://")?;
+    let host = url.split(['/', ' ', '"']).next()?.rsplit('@').next()?;
+    host.split(|c| !is_in_name(c))
+        .next()
+        .filter(|name| !name.is_empty())
+        .map(str::to_owned)
+}
+
 /// The last `host:port` of a line, unless it is the pod's own. Go writes the address that it dialled last.
 fn address(line: &str) -> Option<&str> {
     let mut words = line.rsplit(|c| !is_in_name(c) && c != ':');
@@ -159,7 +198,22 @@ fn is_source_file(name: &str) -> bool {
     let extension = name.rsplit_once('.').map(|(_, extension)| extension);
     matches!(
         extension,
-        Some("go" | "rs" | "py" | "js" | "java" | "rb" | "c")
+        Some(
+            "go" | "rs"
+                | "py"
+                | "js"
+                | "java"
+                | "rb"
+                | "c"
+                | "cc"
+                | "cpp"
+                | "cs"
+                | "ex"
+                | "kt"
+                | "php"
+                | "scala"
+                | "ts"
+        )
     )
 }
 

@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! WorkloadView ── Sample ──> LogRead ── (a cluster) ──> Tail ── Census::record_log ──> Logs
-//! Logs ──> last words for clues | failing_callees | errors of new pods | templates for people
+//! Logs ──> last words for clues | failing_callees, failing_hosts | errors of new pods | templates for people
 //! ```
 //!
 //! Guarantees: a [`Tail`] holds only redacted text. Only [`Logs::templates`] returns any of it; every other answer holds counts,
-//! times and names of known Services, and may be replicated.
+//! times, checksums and names that the cluster or the manifests have, and may be replicated.
 //! Assumptions: the clocks of nodes are within half a minute of the member's. A larger skew hides errors, and invents none.
 
 mod callees;
@@ -20,7 +20,7 @@ mod tail;
 mod tests;
 mod usual;
 
-pub use callees::failing_callees;
+pub use callees::{failing_callees, failing_hosts};
 pub use new_errors::{NewErrors, START_UP, Verdict, compare_past, compare_versions};
 pub use sample::{LogPart, LogRead, Sample};
 pub use tail::Tail;

@@ -195,6 +195,74 @@ fn only_known_services_in_new_errors_are_failing_calls() {
     }
 }
 
+#[test]
+fn an_unreachable_host_outside_the_cluster_is_named_only_if_the_manifests_name_it() {
+    let web = Object(
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "shop"},
+        "spec": {"settings": "[pay]\npay.example.com:443\n192.0.2.9 web.py"}}),
+    );
+    let view = WorkloadView {
+        workload: &web,
+        replica_sets: vec![],
+        pods: vec![],
+        events: vec![],
+    };
+    let read = LogRead {
+        pod: "a".to_owned(),
+        uid: "a".to_owned(),
+        container: "main".to_owned(),
+        part: LogPart::Newest,
+        began_at: None,
+        ended_by: None,
+    };
+    let hidden = crate::clues::checksum_name("t0ken.example.com");
+    for (line, expected) in [
+        (
+            "dial tcp pay.example.com:443: connection refused",
+            Some("pay.example.com"),
+        ),
+        (
+            "Get \"https://pay.example.com/v1\": dial tcp 203.0.113.7:443: i/o timeout",
+            Some("pay.example.com"),
+        ),
+        (
+            "dial tcp: lookup PAY.example.com on 10.96.0.10:53: no such host",
+            Some("pay.example.com"),
+        ),
+        (
+            "HTTPSConnectionPool(host='pay.example.com', port=443): Read timed out.",
+            Some("pay.example.com"),
+        ),
+        ("connect ETIMEDOUT 192.0.2.9:5432", Some("192.0.2.9")),
+        (
+            "the call to t0ken.example.com:443 timed out",
+            Some(hidden.as_str()),
+        ),
+        ("dial tcp 10.244.0.7:8080: connection refused", None),
+        ("dial tcp ledger.bank.svc:80: connection refused", None),
+        ("lookup pay.example.com on 10.96.0.10:53: i/o timeout", None),
+        ("web.py:12 timed out", None),
+        ("error: https://pay.example.com has no such card", None),
+    ] {
+        let mut census = Census::default();
+        census.logs.set_comparison(&web.key(), None);
+        let now = NOON.plus(Seconds(30));
+        census.record_log(
+            &web.key(),
+            None,
+            (&read, tail(&[(20, line), (21, line)])),
+            now,
+        );
+        let hosts = failing_hosts(&view, &census, &[&web], NOON, now);
+        let expected = expected.map(|name| (name.to_owned(), NOON.plus(Seconds(20))));
+        assert_eq!(
+            hosts,
+            expected.into_iter().collect::<BTreeMap<_, _>>(),
+            "{line}"
+        );
+    }
+}
+
 proptest::proptest! {
     #[test]
     fn any_text_is_a_log(text in "(2026-01-31T12:00:00Z )?\\PC{0,60}") {

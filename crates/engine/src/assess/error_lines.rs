@@ -76,6 +76,7 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
     for callee in failing_callees(&view, census, &service.calls, since, target.now) {
         service.add_failing_call(callee);
     }
+    super::outside_hosts::observe(target, &view, census, service);
 }
 
 /// A worker may run out of jobs at any time. That counts only if it comes with a change.

@@ -16,6 +16,7 @@ mod missed;
 mod nodes;
 mod notices;
 mod objects;
+mod outside_hosts;
 mod proof;
 mod regression;
 mod release;

@@ -384,3 +384,53 @@ fn error_lines_name_the_failing_call_before_the_impact_is_confirmed() {
     );
     check_no_log_text(&shop);
 }
+
+/// The file of `cart`, whose settings also name a host outside the cluster.
+fn cart_with_provider(image: &str) -> String {
+    manifest("cart", image).replace("redis:80", "redis:80 https://payments.example.com")
+}
+
+const PROVIDER_REFUSES: &str = "Post \"https://payments.example.com/zanzibar\": dial tcp 203.0.113.7:443: connect: connection refused";
+
+#[test]
+fn a_host_outside_the_cluster_that_fails_after_a_good_release_is_named_and_clears_the_release() {
+    let not_in_git = "dial tcp: lookup zanzibar.example.com on 10.96.0.10:53: no such host";
+    for (line, name) in [
+        (PROVIDER_REFUSES, "payments.example.com"),
+        (not_in_git, "outside host "),
+    ] {
+        let mut shop = Storefront::with_counters();
+        shop.engine.enable_logs();
+        shop.commit("cart", cart_with_provider("1"));
+        shop.pass(600);
+        shop.commit("cart", cart_with_provider("2"));
+        shop.pass(90);
+        // That makes the requests to `cart` fail, and no line or metric points to `redis`.
+        shop.locked.push("redis");
+        shop.print("cart", line, ALWAYS);
+        shop.seconds_until(|shop| !shop.pages.is_empty());
+        shop.pass(60);
+        assert!(shop.git.requests.is_empty(), "{:?}", shop.repairs());
+        assert_contains(&shop.pages[0].1, &format!("check that {name}"));
+        let (cause, subject) = shop.cause("cart");
+        assert_eq!(cause, Cause::Dependency);
+        assert_contains(&subject, name);
+        check_no_log_text(&shop);
+    }
+}
+
+#[test]
+fn a_host_that_fails_from_the_start_of_a_release_does_not_speak_for_that_release() {
+    let mut shop = Storefront::with_counters();
+    shop.engine.enable_logs();
+    shop.commit("cart", cart_with_provider("bad"));
+    shop.print("cart-2", PROVIDER_REFUSES, ALWAYS);
+    shop.pass(90);
+    let cart = service(&shop, "cart");
+    assert!(
+        cart.impact.is_some() && cart.failing_calls.is_empty(),
+        "{cart:?}"
+    );
+    shop.seconds_until(|shop| !shop.git.requests.is_empty());
+    assert_eq!(shop.file("cart"), manifest("cart", "1"));
+}
