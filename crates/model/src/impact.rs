@@ -138,6 +138,9 @@ pub struct Impact {
     /// Whether most of the failing requests get 401, 403 or 429, while others still succeed. Since format 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_denial: bool,
+    /// Whether the proxy counts these failures for the service, and its pods get hardly any request. Since format 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unreached: bool,
 }
 
 impl Impact {
@@ -165,6 +168,7 @@ impl Impact {
             is_uncertain: false,
             unseen_since: None,
             is_denial: false,
+            is_unreached: false,
         }
     }
 
@@ -384,6 +388,7 @@ impl ServiceStatus {
         if other.kind != ImpactKind::LostTraffic && kept.contrast == Contrast::Unknown {
             kept.contrast = other.contrast;
         }
+        kept.is_unreached |= other.is_unreached;
         // Logs, alerts and checks report a denied request too, but without its status.
         kept.is_denial |= other.is_denial && !kept.kind.needs_metrics();
         // Rates blur an onset that counts have dated.

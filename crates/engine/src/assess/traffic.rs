@@ -191,7 +191,8 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     };
     if !target.state.supports(crate::Feature::Intent) {
         // Older members know only this reason to propose the revert.
-        impact.is_uncertain |= std::mem::take(&mut impact.is_denial);
+        impact.is_uncertain |=
+            std::mem::take(&mut impact.is_denial) | std::mem::take(&mut impact.is_unreached);
     }
     let earlier = known.and_then(|known| known.impact.as_ref());
     continue_from(impact, earlier, lag(&application.policy, target.interval()));

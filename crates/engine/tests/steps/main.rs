@@ -44,6 +44,7 @@ mod outages;
 mod parked;
 mod probes;
 mod proposals;
+mod proxies;
 mod reads;
 mod reconsidering;
 mod redaction;

@@ -193,12 +193,13 @@ impl Outage {
         // Clients do not all move to a new host in the second in which the old one ends.
         let strands_users = odds.has(DropsHost) && odds.has(Coincides);
         // A version that has seen no request cannot have failed one. Its settings may have moved its port.
-        let is_never_reached =
-            (odds.has(AtStarvedCallee) || (odds.has(AtOrigin) && impact.is_unrouted))
-                && !self.unhealthy.contains(&change.object)
-                && suspect.changes.iter().all(|change| {
-                    change.object.workload_kind().is_long_running() && !change.cuts_off
-                });
+        let is_never_reached = (odds.has(AtStarvedCallee)
+            || (odds.has(AtOrigin) && (impact.is_unrouted || impact.is_unreached)))
+            && !self.unhealthy.contains(&change.object)
+            && suspect
+                .changes
+                .iter()
+                .all(|change| change.object.workload_kind().is_long_running() && !change.cuts_off);
         let doubts = [
             (NeverReached, is_never_reached),
             (

@@ -234,20 +234,20 @@ impl<'a> Path<'a> {
             return (!is_pods && matches!(tie, Tie::Pods | Tie::Route))
                 .then(|| self.at_caller(service));
         };
+        let node = self.graph.nodes.get(service);
+        let is_starved = node.is_some_and(|node| node.is_starved());
+        // A release has not failed the calls that never arrived at its pods.
+        let is_unreached =
+            is_starved && !is_pods && change.object.workload_kind().is_long_running();
         let place = if hops == 1 && change.cuts_off && tie != Tie::Route {
             CutsOffCallee
-        } else if self.outage.broken_callees.contains(service) {
+        } else if self.outage.broken_callees.contains(service) && !is_unreached {
             AtBrokenCallee
         } else if is_pods {
             // Pods fail for many reasons. But no check of a callee's own pods shows what its settings do to its callers.
             let crashes = self.graph.nodes.get(&self.origin)?.crashes_at_work();
             (crashes && hops == 1 && change.object.holds_settings()).then_some(AtCalleeSettings)?
-        } else if self
-            .graph
-            .nodes
-            .get(service)
-            .is_some_and(|node| node.is_starved())
-        {
+        } else if is_starved {
             AtStarvedCallee
         } else if hops == 1 {
             AtCallee

@@ -6,6 +6,7 @@
 //! | [`monitored::MonitoredShop`] | the shop with default times, and metrics that follow a script | repairs land |
 //! | [`node_pool::NodePool`] | nodes, and pods of other owners | pushes hang |
 //! | [`operations::Operations`] | two pods on four nodes | both answer, and acts are carried out |
+//! | [`proxied::Proxied`] | a service behind a proxy, with default times and counts that the test sets | both answer |
 //! | [`services::Services`] | several applications on two nodes | both answer, and the test starts the pods |
 //! | [`storefront::Storefront`] | six services that call each other, with default times and rates of requests | everything answers |
 
@@ -31,6 +32,7 @@ macro_rules! builds_on {
 pub(crate) mod monitored;
 pub(crate) mod node_pool;
 pub(crate) mod operations;
+pub(crate) mod proxied;
 pub(crate) mod services;
 pub(crate) mod shop;
 pub(crate) mod storefront;

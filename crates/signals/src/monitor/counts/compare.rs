@@ -29,13 +29,13 @@ const QUIET_S: f64 = 60.0;
 /// Three bursts that begin within this time of each other are one failure.
 const MAX_PERIOD_S: f64 = 90.0;
 /// The size of a decline is that of this last time.
-const RECENT_S: f64 = 120.0;
+pub(super) const RECENT_S: f64 = 120.0;
 /// Most ended failures that a search looks behind.
 const MAX_EPISODES: usize = 4;
 /// Traffic changes by about this share within minutes, beyond chance.
 const DRIFT: f64 = 0.08;
 /// Traffic is lost if less than this share is left, of at least [`MIN_LOST`] expected requests.
-const LEFT: f64 = 0.1;
+pub(super) const LEFT: f64 = 0.1;
 /// A smaller share of successes may be probes that were taken for users.
 const MIN_SERVED: f64 = 0.02;
 /// A queue has grown if it is longer by this than twice its usual peak.

@@ -13,6 +13,7 @@ mod points;
 mod proxy;
 #[cfg(test)]
 mod tests;
+mod unreached;
 
 use super::rows::{by_workload, split_hash};
 use super::users::ExpectedProbes;
@@ -161,6 +162,11 @@ impl Counters {
                     track.fill_silence(counts);
                 }
                 track.judge(view, context, &proxies);
+            }
+            let [pods, proxy, _] = tracks;
+            if let Some(mut impact) = proxy.impact.take() {
+                impact.is_unreached = unreached::are_pods_unreached(pods, proxy, &impact, context);
+                proxy.impact = Some(impact);
             }
         }
         self.judge_proxies(counts, workloads);

@@ -1,0 +1,73 @@
+//! From the counters of a service and of its proxy to the decision about a release.
+
+use crate::scenarios::proxied::{PODS, PROXY, Proxied, ROUTE, manifest, succeeding};
+use crate::world::assert_contains;
+use regraft_model::measure::Count;
+
+const NEVER_REACHED: &str = "the new pods of shop/web are ready, but no request reaches them";
+
+/// regraft pages soon after `confirmFor`, with a proposal that gives this reason. It does not push that later.
+#[track_caller]
+fn check_only_proposed(shop: &mut Proxied, reason: &str) {
+    let seconds =
+        shop.seconds_until(|shop| !shop.git.requests.is_empty() && !shop.pages.is_empty());
+    assert!(seconds <= 150, "{seconds}");
+    shop.pass(600);
+    assert_eq!(
+        shop.file("web"),
+        manifest("web", 2),
+        "{:#?}",
+        shop.incidents()
+    );
+    let proposals = shop.git.proposals();
+    let words: Vec<&str> = proposals[0].message.split_whitespace().collect();
+    assert_contains(&words.join(" "), reason);
+}
+
+#[test]
+fn a_release_is_only_proposed_if_its_proxy_answers_all_requests_by_itself() {
+    let mut shop = Proxied::running("auto", succeeding(30.0));
+    let mut outage = succeeding(0.0);
+    outage.push((PROXY, Count::Unserved, 30.0));
+    shop.release("web", outage);
+    check_only_proposed(&mut shop, NEVER_REACHED);
+}
+
+#[test]
+fn a_release_is_only_proposed_if_its_pods_get_none_of_the_requests_that_fail_on_their_route() {
+    // A program may have no counter until its first request.
+    for has_counters in [true, false] {
+        let mut shop = Proxied::running("auto", succeeding(30.0));
+        let mut outage = succeeding(0.0);
+        outage.retain(|(owner, ..)| has_counters || *owner != PODS);
+        outage.push((ROUTE, Count::Failed, 30.0));
+        shop.release("web", outage);
+        check_only_proposed(&mut shop, NEVER_REACHED);
+    }
+}
+
+#[test]
+fn a_release_is_only_proposed_if_a_caller_fails_and_logs_that_it_cannot_reach_it() {
+    let answers = |succeeded: f64| {
+        vec![
+            (PODS, Count::Succeeded, succeeded),
+            (PROXY, Count::Succeeded, succeeded),
+            (PROXY, Count::Failed, 30.0 - succeeded),
+        ]
+    };
+    let mut shop = Proxied::running("auto", answers(30.0));
+    shop.engine.enable_logs();
+    shop.release("web", answers(0.0));
+    shop.print("proxy", "dial tcp web:80: connection refused", 0..9999);
+    check_only_proposed(&mut shop, NEVER_REACHED);
+}
+
+#[test]
+fn a_release_whose_pods_fail_all_requests_themselves_is_reverted() {
+    let mut shop = Proxied::running("auto", succeeding(30.0));
+    let mut outage = succeeding(0.0);
+    outage.extend([(PODS, Count::Failed, 30.0), (ROUTE, Count::Failed, 30.0)]);
+    shop.release("web", outage);
+    shop.seconds_until(|shop| !shop.git.requests.is_empty());
+    assert_eq!(shop.file("web"), manifest("web", 1));
+}
