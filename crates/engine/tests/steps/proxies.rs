@@ -2,6 +2,9 @@
 
 use crate::scenarios::proxied::{PODS, PROXY, Proxied, ROUTE, manifest, succeeding};
 use crate::world::assert_contains;
+use regraft_model::TargetKey;
+use regraft_model::history::ReleaseVerdict;
+use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::Count;
 
 const NEVER_REACHED: &str = "the new pods of shop/web are ready, but no request reaches them";
@@ -70,4 +73,52 @@ fn a_release_whose_pods_fail_all_requests_themselves_is_reverted() {
     shop.release("web", outage);
     shop.seconds_until(|shop| !shop.git.requests.is_empty());
     assert_eq!(shop.file("web"), manifest("web", 1));
+}
+
+/// A commit to the proxy makes it answer 12% of the requests with 400.
+fn with_rejecting_proxy(mode: &str) -> Proxied {
+    let answers = |blocked: f64| {
+        let mut answers = succeeding(30.0 - blocked);
+        answers.push((PROXY, Count::Blocked, blocked));
+        answers
+    };
+    let mut shop = Proxied::running(mode, answers(0.0));
+    shop.release("proxy", answers(3.6));
+    shop
+}
+
+/// The verdict on that commit.
+fn verdict(shop: &Proxied) -> ReleaseVerdict {
+    let key = TargetKey::new(&"proxy".into(), &"eu".into());
+    let releases = regraft_state::history::releases(&shop.state.store, &key).unwrap();
+    releases
+        .iter()
+        .find(|release| release.number == 2)
+        .unwrap()
+        .result
+}
+
+#[test]
+fn a_commit_after_which_a_proxy_rejects_some_requests_by_itself_is_reverted() {
+    let mut shop = with_rejecting_proxy("auto");
+    assert!(shop.seconds_until(|shop| !shop.git.requests.is_empty()) <= 180);
+    assert_eq!(shop.file("proxy"), manifest("proxy", 1));
+    shop.roll_out("proxy", succeeding(30.0));
+    shop.seconds_until(|shop| shop.incidents().iter().all(|incident| !incident.is_open()));
+    let outcome = shop.incidents_of("proxy").remove(0).outcome.unwrap();
+    assert_eq!(
+        (outcome.kind, shop.incidents().len()),
+        (OutcomeKind::Verified, 1)
+    );
+    assert_ne!(verdict(&shop), ReleaseVerdict::Good);
+}
+
+#[test]
+fn a_commit_after_which_a_proxy_rejects_some_requests_does_not_become_good_while_it_stays() {
+    let mut shop = with_rejecting_proxy("observe");
+    for _ in 0..30 {
+        shop.pass(60);
+        assert_ne!(verdict(&shop), ReleaseVerdict::Good);
+    }
+    assert!(!shop.incidents_of("proxy").is_empty());
 }
