@@ -69,7 +69,11 @@ impl Screen {
                 split_hash(&series.controller).map_or(series.controller.as_str(), |(name, _)| name);
             if matches!(
                 series.metric.count,
-                Count::Unrouted | Count::Blocked | Count::Unserved | Count::DeniedByProxy
+                Count::Unrouted
+                    | Count::Blocked
+                    | Count::Unserved
+                    | Count::DeniedByProxy
+                    | Count::ClientErrorByProxy
             ) {
                 self.proxies.insert(format!("{}/{name}", series.namespace));
             }
@@ -198,8 +202,11 @@ impl Sums {
             | Count::Denied
             | Count::Blocked
             | Count::DeniedByProxy
+            | Count::ClientErrorByProxy
             | Count::Unserved => &mut self.failed,
-            Count::Rejected | Count::Redirected | Count::Unrouted => &mut self.turned_away,
+            Count::Rejected | Count::ClientError | Count::Redirected | Count::Unrouted => {
+                &mut self.turned_away
+            }
             Count::Waiting => &mut self.waiting,
             // The services behind the proxy have counted them.
             Count::Passed => return,

@@ -92,6 +92,18 @@ words! {
     }
 }
 
+words! {
+    /// What the counters say about the status of most rejected requests.
+    pub enum Rejection {
+        /// It is 401, 403 or 429.
+        Denied => "denied",
+        /// They have only its class, 4xx.
+        Unspecified => "unspecified",
+        /// It is another one.
+        Other => "other",
+    }
+}
+
 /// The harm to the users of one service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -135,7 +147,10 @@ pub struct Impact {
     /// Set if it showed as soon as a gap in the metrics ended: it may have begun at any time after this one. Since format 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unseen_since: Option<Timestamp>,
-    /// Whether most of the failing requests get 401, 403 or 429, while others still succeed. Since format 6.
+    /// The status of the failing requests, if counts show that they are rejected. Since format 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejection: Option<Rejection>,
+    /// Whether that status is or may be 401, 403 or 429, while other requests still succeed. Since format 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_denial: bool,
     /// Whether the proxy counts these failures for the service, and its pods get hardly any request. Since format 6.
@@ -167,6 +182,7 @@ impl Impact {
             proxies: BTreeSet::new(),
             is_uncertain: false,
             unseen_since: None,
+            rejection: None,
             is_denial: false,
             is_unreached: false,
         }
@@ -176,6 +192,13 @@ impl Impact {
     #[must_use]
     pub fn has_dated_errors(&self) -> bool {
         self.kind == ImpactKind::Errors && self.not_before.is_some() && !self.is_uncertain
+    }
+
+    /// The status of its rejected requests, if counts have the whole code, and prove that those requests used to succeed.
+    #[must_use]
+    pub fn proven_rejection(&self) -> Option<Rejection> {
+        self.rejection
+            .filter(|rejection| *rejection != Rejection::Unspecified && !self.is_uncertain)
     }
 
     /// Of two impacts on one service, the higher one counts. Lost traffic says least: it is mostly the effect of another fault.
@@ -390,7 +413,15 @@ impl ServiceStatus {
         }
         kept.is_unreached |= other.is_unreached;
         // Logs, alerts and checks report a denied request too, but without its status.
-        kept.is_denial |= other.is_denial && !kept.kind.needs_metrics();
+        if other.is_denial && !kept.kind.needs_metrics() {
+            (kept.rejection, kept.is_denial) = (other.rejection, true);
+        }
+        if kept.rejection == Some(Rejection::Unspecified)
+            && let Some(proven) = other.proven_rejection()
+        {
+            kept.rejection = Some(proven);
+            kept.is_denial &= proven == Rejection::Denied;
+        }
         // Rates blur an onset that counts have dated.
         if other.kind == kept.kind && kept.not_before.is_none() {
             kept.since = kept.since.min(other.since);

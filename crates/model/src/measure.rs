@@ -157,6 +157,8 @@ words! {
         Succeeded => "succeeded",
         /// Those that turn the request away, as a crawler's 404 does.
         Rejected => "rejected",
+        /// A 4xx whose counter has only that class. A query appends the class to the word for rejections.
+        ClientError => "rejected4",
         /// Those that deny it something that exists, as with 405 or 413.
         Refused => "refused",
         /// Those for which the client stopped waiting. A query appends the status to the word for refusals.
@@ -177,6 +179,8 @@ words! {
         Passed => "passed",
         /// The 401, 403 and 429 that a proxy answers by itself.
         DeniedByProxy => "deniedByProxy",
+        /// The 4xx that a proxy answers by itself, if its counter has only that class.
+        ClientErrorByProxy => "blocked4",
         /// The length of a queue.
         Waiting => "waiting",
     }

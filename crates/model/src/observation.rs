@@ -104,6 +104,7 @@ observations! {
         MayBeHarmless:             Doubt(0.3),  "the request counts do not prove that fewer user requests succeed";
         NeverReached:              Doubt(0.3),  "the new pods of {it} are ready, but no request reaches them, so a caller may still use the address of an old pod";
         MayDeny:                   Doubt(1.0),  "the failing requests get 401, 403 or 429 while others still succeed, so the commit may deny them on purpose";
+        MayHideDenial:             Doubt(1.0),  "the failing requests are rejected while others still succeed, and the metrics have only the class 4xx, so the commit may deny them on purpose";
         OldPodsFail:               Doubt(1.0),  "the pods from before the commit crash or are not ready either";
         UnchangedFailsToo:         Doubt(1.0),  "a workload that no commit changed began to fail at about the same time";
         CauseElsewhere:            Doubt(1.0),  "the failure began some time after the rollout, and the metrics of another workload explain it";

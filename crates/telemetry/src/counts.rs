@@ -24,13 +24,15 @@ const HISTORY_INTERVALS: i64 = regraft_model::measure::DETAILED_INTERVALS;
 /// Most namespaces of one reading beside those in focus, which wait for them. The rest take turns.
 const MAX_OTHERS: usize = 256;
 /// A query for counts repeats its namespaces three times as often as one for rates.
-const MAX_NAMESPACES_BYTES: usize = 192;
+const MAX_NAMESPACES_BYTES: usize = 160;
 /// Most requests for one query until the same replica answers. With two, all of them miss it once in 256 times.
 const MAX_ATTEMPTS: usize = 8;
 /// The 4xx that a crawler seldom gets, unlike 404 and 410. A proxy gives 499 if its client stops waiting.
 const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5].|(499)";
 /// The outcome of [`REFUSED`]. Its group turns a 499 into [`Count::Abandoned`], because a query has no room for another step.
 const REFUSED_OUTCOME: &str = "refused$1";
+/// The outcome of rejections. In the same way, its group turns a whole class into [`Count::ClientError`].
+const REJECTED_OUTCOME: &str = "rejected$1";
 /// Successes and redirects, as a code or a class.
 const PASSED: &str = "[23](..)?";
 /// RQ reports the jobs of each status under one name.
@@ -256,7 +258,7 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
         for (label, statuses) in family.source.outcomes {
             let sorts = [
                 (Count::Succeeded.as_str(), Some(statuses.served)),
-                (Count::Rejected.as_str(), statuses.rejected),
+                (REJECTED_OUTCOME, statuses.rejected),
                 (REFUSED_OUTCOME, Some(REFUSED)),
                 (Count::Denied.as_str(), statuses.denied),
                 (Count::Redirected.as_str(), statuses.redirected),
@@ -365,11 +367,10 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
             let missed = increase(&format!("{name}{{{labels}{gateways}}}"), *window);
             parts.push(label_replace(&missed, status, "404", status, ".*"));
             let negative = format!("-{missed}");
-            parts.push(label_replace(&negative, status, "400", status, ".*"));
-            "|4"
+            parts.push(label_replace(&negative, status, "4xx", status, ".*"));
+            "4|4xx"
         }
-        Some(_) => "",
-        None => "|4xx",
+        _ => "4xx",
     };
     parts.push(scrapes);
     let all = label_replace(
@@ -379,12 +380,13 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
         status,
         ".*",
     );
+    let all = label_replace(&all, OUTCOME, Count::Blocked.as_str(), status, REFUSED);
     let all = label_replace(
         &all,
         OUTCOME,
-        Count::Blocked.as_str(),
+        Count::ClientErrorByProxy.as_str(),
         status,
-        &format!("{REFUSED}{refused_class}"),
+        refused_class,
     );
     let all = label_replace(
         &all,

@@ -3,12 +3,12 @@
 /// Labels with a status, each with the meaning of its values.
 pub(crate) type Outcomes = &'static [(&'static str, Statuses)];
 
-/// Patterns of statuses. They use only `|` and `.`, so that [`Statuses::is_failure`] reads them as PromQL does.
+/// Patterns of statuses. `served` and `failed` use only `|` and `.`, so that [`Statuses::is_failure`] reads them as PromQL does.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Statuses {
     /// The server did its work, even if it rejected the request.
     pub(crate) served: &'static str,
-    /// Those of them that blame the request; none if the label does not say.
+    /// Those of them that blame the request; none if the label does not say. Its group matches if the status is only a class.
     pub(crate) rejected: Option<&'static str>,
     /// The rejections of an access rule or a rate limit.
     pub(crate) denied: Option<&'static str>,
@@ -24,7 +24,7 @@ pub(crate) const DENIED: &str = "401|403|429";
 /// Also as `5xx`.
 pub(crate) const HTTP: Statuses = Statuses {
     served: "1..|2..|3..|4..",
-    rejected: Some("4.."),
+    rejected: Some("(4)xx|4.."),
     denied: Some(DENIED),
     redirected: Some("301|302|303|307|308|3xx"),
     failed: "5..",
@@ -43,7 +43,7 @@ pub(crate) const ISTIO_HTTP: Statuses = Statuses {
 /// The first digit alone.
 pub(crate) const HTTP_CLASS: Statuses = Statuses {
     served: "1|2|3|4",
-    rejected: Some("4"),
+    rejected: Some("(4)"),
     denied: None,
     redirected: Some("3"),
     failed: "5",

@@ -190,6 +190,7 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
         return;
     };
     if !target.state.supports(crate::Feature::Intent) {
+        impact.rejection = None;
         // Older members know only this reason to propose the revert.
         impact.is_uncertain |=
             std::mem::take(&mut impact.is_denial) | std::mem::take(&mut impact.is_unreached);

@@ -122,3 +122,53 @@ fn a_commit_after_which_a_proxy_rejects_some_requests_does_not_become_good_while
     }
     assert!(!shop.incidents_of("proxy").is_empty());
 }
+
+/// After a release of `web`, 40% of its requests get these answers. Only the owners of these counters have any.
+fn with_rejecting_release(counters: &[(&'static str, Count)]) -> Proxied {
+    let answers = |rejected: f64| {
+        let mut answers = Vec::new();
+        for &(owner, count) in counters {
+            answers.extend([
+                (owner, Count::Succeeded, 30.0 - rejected),
+                (owner, count, rejected),
+            ]);
+        }
+        answers
+    };
+    let mut shop = Proxied::running("auto", answers(0.0));
+    shop.release("web", answers(12.0));
+    shop
+}
+
+#[test]
+fn a_release_that_denies_some_requests_is_only_proposed() {
+    for at_proxy in [Count::Denied, Count::ClientError] {
+        let mut shop = with_rejecting_release(&[(PODS, Count::Denied), (ROUTE, at_proxy)]);
+        check_only_proposed(&mut shop, "get 401, 403 or 429 while others still succeed");
+    }
+}
+
+#[test]
+fn a_release_that_rejects_some_requests_is_only_proposed_if_no_counter_has_their_status() {
+    let mut shop = with_rejecting_release(&[(ROUTE, Count::ClientError)]);
+    check_only_proposed(&mut shop, "the metrics have only the class 4xx");
+}
+
+#[test]
+fn a_release_is_reverted_if_another_counter_shows_that_its_rejections_are_no_denials() {
+    // The finer counter is behind the one with the class, on the route in front of it, and in a proxy that calls the service.
+    for (class, code) in [(ROUTE, PODS), (PODS, ROUTE), (PODS, PROXY)] {
+        let mut shop =
+            with_rejecting_release(&[(class, Count::ClientError), (code, Count::Refused)]);
+        shop.seconds_until(|shop| !shop.git.requests.is_empty());
+        assert_eq!(shop.file("web"), manifest("web", 1), "{class} {code}");
+    }
+}
+
+#[test]
+fn a_release_that_rejects_all_requests_is_reverted_whatever_their_status() {
+    let mut shop = Proxied::running("auto", vec![(ROUTE, Count::Succeeded, 30.0)]);
+    shop.release("web", vec![(ROUTE, Count::ClientError, 30.0)]);
+    shop.seconds_until(|shop| !shop.git.requests.is_empty());
+    assert_eq!(shop.file("web"), manifest("web", 1));
+}

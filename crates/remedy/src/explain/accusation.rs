@@ -5,7 +5,7 @@ use super::odds::Odds;
 use super::suspects::RankedChange;
 use crate::reasons::Doubt;
 use regraft_model::Observation::*;
-use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
+use regraft_model::impact::{Impact, ImpactKind, ObjectChange, Rejection};
 use regraft_model::{ApplicationName, ObjectKey, Policy, Ratio, Revision, Seconds, Timestamp};
 use std::collections::BTreeSet;
 
@@ -78,8 +78,25 @@ impl Outage {
     /// The doubt that an access rule or a rate limit does what its author meant, unless the policy rules that out.
     #[must_use]
     pub fn denial(&self, policy: &Policy) -> Option<Doubt> {
-        let is_denial = self.origin.impact.is_denial || self.onset().is_denial;
-        (is_denial && policy.denials.need_review()).then(|| Doubt::about(MayDeny, ""))
+        let mut impacts = [&self.origin.impact, self.onset()].into_iter();
+        let denial = impacts.find(|impact| impact.is_denial)?;
+        let doubt = if denial.rejection == Some(Rejection::Unspecified) {
+            // A proxy in front passes the same answers on, and may count their status.
+            match self
+                .failing()
+                .find_map(|failing| failing.impact.proven_rejection())
+            {
+                Some(Rejection::Other) => return None,
+                Some(Rejection::Denied) => MayDeny,
+                Some(Rejection::Unspecified) | None => MayHideDenial,
+            }
+        } else {
+            MayDeny
+        };
+        policy
+            .denials
+            .need_review()
+            .then(|| Doubt::about(doubt, ""))
     }
 
     pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &RankedChange> {

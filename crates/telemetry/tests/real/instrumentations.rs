@@ -564,14 +564,14 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
     // Each scrape of a proxy gives a value, also without an answer of its own.
     series.retain(|one| !one.values.is_empty());
     insta::assert_snapshot!(lines(&series, |counted| (String::new(), counted.count.to_string())), @r"
-    edge envoy-1: blocked 90.00, unrouted 30.00
-    edge haproxy-1: blocked 60.00, passed 240.00
+    edge envoy-1: blocked4 90.00, unrouted 30.00
+    edge haproxy-1: blocked4 60.00, passed 240.00
     edge nginx-1: unrouted 180.00
     edge traefik-1: blocked 240.00, deniedByProxy 180.00, passed 300.00, unrouted 60.00, unserved 120.00
     shop broker-1: waiting 960.00
     shop exporter-1: waiting 960.00
     shop rq-1: waiting 480.00
-    shop service/cart: redirected 120.00, rejected 60.00
+    shop service/cart: redirected 120.00, rejected4 60.00
     shop service/web: denied 60.00
     shop web-1: denied 60.00, failed 24.00, refused 240.00, refused499 180.00, succeeded 120.00
     ");

@@ -152,7 +152,7 @@ impl Proxied {
     fn read_rates(&mut self) {
         let mut means: BTreeMap<&'static str, (f64, f64)> = BTreeMap::new();
         for &(owner, count, rate) in self.window.iter().flatten() {
-            if owner != PROXY || matches!(count, Count::Succeeded | Count::Failed) {
+            if !matches!(count, Count::Passed | Count::Blocked | Count::Unserved) {
                 let (requests, errors) = means.entry(owner).or_default();
                 *requests += rate / WINDOW_STEPS as f64;
                 if count == Count::Failed {

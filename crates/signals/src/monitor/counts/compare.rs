@@ -7,7 +7,7 @@ use super::points::{BASELINE_S, Bad, MIN_LOST, Point, Sum, baseline, earlier, ne
 use crate::monitor::users::{Doubtful, ExpectedProbes, share_of_users};
 use libm::log;
 use regraft_model::figures::percent;
-use regraft_model::impact::{Impact, ImpactStage};
+use regraft_model::impact::{Impact, ImpactStage, Rejection};
 use regraft_model::measure::{LONGEST_SCRAPE, STEPS_AN_INTERVAL};
 use regraft_model::{Seconds, Timestamp};
 use std::mem::discriminant;
@@ -38,6 +38,8 @@ const DRIFT: f64 = 0.08;
 pub(super) const LEFT: f64 = 0.1;
 /// A smaller share of successes may be probes that were taken for users.
 const MIN_SERVED: f64 = 0.02;
+/// If a larger share of the added answers has only a class, no second counter has their status.
+const MOSTLY_UNSPECIFIED: f64 = 0.75;
 /// A queue has grown if it is longer by this than twice its usual peak.
 const MIN_BACKLOG: f64 = 10.0;
 
@@ -57,8 +59,8 @@ pub(super) struct Decline {
     pub(super) is_steady: bool,
     /// Whether most of the missing answers never passed the proxy.
     pub(super) is_unrouted: bool,
-    /// Whether most of the added bad answers are 401, 403 or 429.
-    pub(super) is_denied: bool,
+    /// The status of most added bad answers, if they are rejections.
+    pub(super) rejection: Option<Rejection>,
     /// Whether the bad answers may be harmless: most are redirects, or they began before the successes fell.
     pub(super) is_doubtful: bool,
     pub(super) evidence: String,
@@ -232,10 +234,14 @@ pub(super) fn user_share(points: &[Point], probes: ExpectedProbes) -> f64 {
     share_of_users(answers_to_users(points, probes).0, all.good + all.bad)
 }
 
-/// Whether some requests of users still succeed. Until a whole scrape has followed `since`, they are taken to.
-pub(super) fn serves_users(points: &[Point], since: Timestamp, probes: ExpectedProbes) -> bool {
+/// Whether an access rule or a rate limit may explain a decline. It lets other requests of users succeed. Until a whole scrape has
+/// followed the onset, they are taken to.
+pub(super) fn may_be_denial(points: &[Point], decline: &Decline, probes: ExpectedProbes) -> bool {
+    if matches!(decline.rejection, None | Some(Rejection::Other)) {
+        return false;
+    }
     let points = newest(points, QUIET_S);
-    let points = &points[points.partition_point(|point| point.began() < since)..];
+    let points = &points[points.partition_point(|point| point.began() < decline.since)..];
     let (all, good) = answers_to_users(points, probes);
     points.is_empty() || good >= (MIN_SERVED * all).max(1.0)
 }
@@ -267,7 +273,7 @@ fn loss(points: &[Point]) -> Option<Decline> {
         share: 1.0 - now.good / expected,
         is_steady: true,
         is_unrouted: true,
-        is_denied: false,
+        rejection: None,
         is_doubtful: false,
         evidence: format!(
             "{:.1} requests a second succeed, usually {usual:.1}",
@@ -304,7 +310,7 @@ pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Decline
         share: lost / usual,
         is_steady: true,
         is_unrouted: true,
-        is_denied: false,
+        rejection: None,
         is_doubtful: false,
         evidence: format!("{now:.1} requests a second arrive, usually {usual:.1}"),
     })
@@ -339,7 +345,7 @@ pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Decline> {
             .map(peak)
             .is_sorted_by(|earlier, later| earlier < later),
         is_unrouted: false,
-        is_denied: false,
+        rejection: None,
         is_doubtful: false,
         evidence: format!("it reports {length:.0} waiting jobs, usually at most {usual:.0}"),
     })
@@ -443,6 +449,19 @@ impl<'a> Rise<'a> {
             "fail"
         } else {
             "are rejected"
+        }
+    }
+
+    /// Two proxies may count the same answers. The one with the whole status knows better.
+    fn rejection(&self) -> Rejection {
+        let all = self.added(self.bad);
+        let unspecified = self.added(|point| point.unspecified).max(0.0);
+        if unspecified > (MOSTLY_UNSPECIFIED * all).max(0.0) {
+            Rejection::Unspecified
+        } else if 2.0 * self.added(|point| point.denied) > all - unspecified {
+            Rejection::Denied
+        } else {
+            Rejection::Other
         }
     }
 
@@ -566,8 +585,7 @@ impl<'a> Rise<'a> {
             share: (share - before.share()).max(0.0),
             is_steady: thirds(self.points)
                 .all(|third| Sum::of(third, bad).share() >= before.share() + MIN_SHARE / 2.0),
-            is_denied: matches!(shape, Shape::Rejections { .. })
-                && 2.0 * self.added(|point| point.denied) > self.added(bad),
+            rejection: matches!(shape, Shape::Rejections { .. }).then(|| self.rejection()),
             is_doubtful: 2.0 * self.added(|point| point.redirected) > self.added(bad),
             is_unrouted: 2.0 * self.added(|point| point.unrouted) > self.added(bad),
             evidence: format!(

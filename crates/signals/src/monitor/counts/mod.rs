@@ -294,6 +294,7 @@ impl View {
             Count::Unrouted
             | Count::Blocked
             | Count::DeniedByProxy
+            | Count::ClientErrorByProxy
             | Count::Unserved
             | Count::Passed => None,
             Count::Waiting => Some(Self::Queue),
@@ -405,8 +406,7 @@ impl Track {
             let (known, nats) = (self.impact.as_ref(), context.nats_for_unrouted());
             let mut impact = context.impact_of(decline, user_share, known, nats)?;
             impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
-            impact.is_denial = decline.is_denied
-                && compare::serves_users(&self.points, decline.since, context.probes);
+            impact.is_denial = compare::may_be_denial(&self.points, decline, context.probes);
             impact.proxies.clone_from(proxies);
             Some(impact)
         });
@@ -516,6 +516,7 @@ impl CountContext<'_> {
         };
         let mut impact = Impact {
             size: decline.share.into(),
+            rejection: decline.rejection,
             not_before: Some(decline.not_before),
             likely_since: decline
                 .likely_since

@@ -33,6 +33,8 @@ pub(super) struct Point {
     pub(super) passed: f32,
     /// Those of the refused ones that got 401, 403 or 429.
     pub(super) denied: f32,
+    /// Those of the rejected and unrouted ones whose counter has only the class 4xx.
+    pub(super) unspecified: f32,
     pub(super) waiting: f32,
     /// Those of the successes and redirects that may be probes.
     pub(super) doubtful: Doubtful,
@@ -75,12 +77,20 @@ impl Point {
         if is_unanswered {
             self.unanswered += value;
         }
-        if is_unanswered || matches!(count, Count::Refused | Count::Blocked) {
+        if is_unanswered
+            || matches!(
+                count,
+                Count::Refused | Count::Blocked | Count::ClientErrorByProxy
+            )
+        {
             self.refused += value;
         }
         if matches!(count, Count::Denied | Count::DeniedByProxy) {
             self.refused += value;
             self.denied += value;
+        }
+        if matches!(count, Count::ClientError | Count::ClientErrorByProxy) {
+            self.unspecified += value;
         }
         match (count, counted.requester) {
             (Count::Succeeded, requester) => self.doubtful.add(requester, value),
@@ -90,14 +100,18 @@ impl Point {
         }
         *match count {
             Count::Succeeded => &mut self.succeeded,
-            Count::Rejected | Count::Refused | Count::Abandoned | Count::Denied => {
-                &mut self.rejected
-            }
+            Count::Rejected
+            | Count::ClientError
+            | Count::Refused
+            | Count::Abandoned
+            | Count::Denied => &mut self.rejected,
             Count::Redirected => &mut self.redirected,
             Count::Failed => &mut self.failed,
-            Count::Unrouted | Count::Blocked | Count::DeniedByProxy | Count::Unserved => {
-                &mut self.unrouted
-            }
+            Count::Unrouted
+            | Count::Blocked
+            | Count::DeniedByProxy
+            | Count::ClientErrorByProxy
+            | Count::Unserved => &mut self.unrouted,
             Count::Passed => &mut self.passed,
             Count::Waiting => &mut self.waiting,
         } += value;

@@ -89,8 +89,7 @@ impl Track {
             let coincides = changes.iter().any(|change| change.coincides_with(&impact));
             (coincides || was_confirmed).then(|| Impact {
                 is_unrouted: true,
-                is_denial: decline.is_denied
-                    && compare::serves_users(&points, decline.since, context.probes),
+                is_denial: compare::may_be_denial(&points, &decline, context.probes),
                 proxies: self.proxies.clone(),
                 ..impact
             })
