@@ -1,6 +1,7 @@
 //! Which commit gets the blame for pods that crash. All times are minutes.
 
 use super::*;
+use regraft_api::backtest::PastDecision;
 use regraft_telemetry::{PastPart, PodSeries};
 
 /// Each pod has its name, its start, and the time for which it crashes.
@@ -151,25 +152,55 @@ fn a_release_whose_migration_has_run_is_only_proposed() {
         ("wait-for-db", "CrashLoopBackOff", Revert),
     ] {
         let mut timeline = Timeline::with_init_containers(&[(0, "web:1"), (100, "web:2")], &[init]);
-        let mut pods = Pods::of(&timeline.workloads().collect());
-        let series = |values: Vec<(Timestamp, f64)>| PodSeries {
-            namespace: "shop".into(),
-            pod: "web-ccccc-a".into(),
-            reason: reason.into(),
-            values,
-            ..PodSeries::default()
-        };
-        let failures = (101..120).map(|minute| (Timestamp(minute * 60_000), 1.0));
-        pods.take(PastPart {
-            starts: vec![series(vec![(Timestamp(0), 6000.0)])],
-            failures: vec![series(failures.collect())],
-            ..PastPart::default()
-        });
-        pods.date(&mut timeline);
-        let mut findings = Findings::default();
-        pods.find_failures(&timeline, &mut findings);
-        let found = findings.releases.values();
-        let actions: Vec<_> = found.map(|finding| finding.decision.action).collect();
-        assert_eq!(actions, [expected], "{init}, {reason}");
+        let decision = decision_for_failing_pod(&mut timeline, reason).unwrap();
+        assert_eq!(decision.action, expected, "{init}, {reason}");
     }
+}
+
+#[test]
+fn a_marked_commit_is_left_out_until_its_mark_expires_and_then_only_proposed() {
+    use regraft_api::backtest::PastAction::{Propose, Revert};
+    // The pods crash for 19 minutes.
+    for (mark, expected) in [
+        (None, Some(Revert)),
+        (Some(Seconds(600)), Some(Propose)),
+        (Some(Seconds(3600)), None),
+    ] {
+        let mut timeline = Timeline::with_mark(&[(0, "web:1"), (100, "web:2")], mark);
+        let found = decision_for_failing_pod(&mut timeline, "CrashLoopBackOff");
+        assert_eq!(
+            found.as_ref().map(|decision| decision.action),
+            expected,
+            "{mark:?}"
+        );
+        let gives_reason =
+            found.is_some_and(|decision| decision.reason.contains("marked it as intended"));
+        assert_eq!(gives_reason, expected == Some(Propose));
+    }
+}
+
+/// The decision about a release at minute 100 whose pod fails from the next minute on.
+fn decision_for_failing_pod(timeline: &mut Timeline, reason: &str) -> Option<PastDecision> {
+    let mut pods = Pods::of(&timeline.workloads().collect());
+    let series = |values: Vec<(Timestamp, f64)>| PodSeries {
+        namespace: "shop".into(),
+        pod: "web-ccccc-a".into(),
+        reason: reason.into(),
+        values,
+        ..PodSeries::default()
+    };
+    let failures = (101..120).map(|minute| (Timestamp(minute * 60_000), 1.0));
+    pods.take(PastPart {
+        starts: vec![series(vec![(Timestamp(0), 6000.0)])],
+        failures: vec![series(failures.collect())],
+        ..PastPart::default()
+    });
+    pods.date(timeline);
+    let mut findings = Findings::default();
+    pods.find_failures(timeline, &mut findings);
+    findings
+        .releases
+        .into_values()
+        .next()
+        .map(|finding| finding.decision)
 }

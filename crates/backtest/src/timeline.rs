@@ -345,6 +345,19 @@ mod tests {
 
         /// The same with init containers of these names, which run the same image.
         pub(crate) fn with_init_containers(images: &[(i64, &str)], names: &[&str]) -> Self {
+            Self::of_releases(images, names, None)
+        }
+
+        /// The same with commits that are marked as intended for this time.
+        pub(crate) fn with_mark(images: &[(i64, &str)], mark: Option<Seconds>) -> Self {
+            Self::of_releases(images, &[], mark)
+        }
+
+        fn of_releases(
+            images: &[(i64, &str)],
+            names: &[&str],
+            intended_for: Option<Seconds>,
+        ) -> Self {
             let mut timeline = Self {
                 application: Application::default(),
                 releases: Vec::new(),
@@ -366,7 +379,10 @@ mod tests {
                 };
                 all.add_older(
                     &mut timeline,
-                    Release::new(commit, &objects, &SourceTree::default()),
+                    Release {
+                        intended_for,
+                        ..Release::new(commit, &objects, &SourceTree::default())
+                    },
                     (&objects, &newer),
                 );
                 newer = objects;
