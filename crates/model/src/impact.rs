@@ -375,6 +375,9 @@ pub struct ServiceStatus {
     /// Whether its metrics show hardly any request but probes and scrapes; since format 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_idle: bool,
+    /// When its pods last logged that they apply a migration; since format 6.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub migrated_at: Option<Timestamp>,
     /// The harm to its users.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub impact: Option<Impact>,

@@ -9,7 +9,7 @@ use crate::explain::findings;
 use crate::guards::status;
 use crate::history::{InputHistory, find_object, objects_of};
 use crate::hooks::{has_started, stops_release};
-use crate::migration::{Migration, changes_version, migrations};
+use crate::migration::{Migration, changes_version, has_logged_migration, migrations};
 use crate::revert::{Changes, Revert, touched_objects};
 use crate::trial::Reader;
 use regraft_model::workload::Pods;
@@ -71,6 +71,14 @@ pub(crate) fn one_way(case: &Case<'_>, revert: &Revert<'_>) -> Option<String> {
         .or_else(|| migration_in_between(case, revert, &base));
     if let Some(migration) = migration {
         return for_review(&application.policy, &migration.to_string());
+    }
+    if let Some((key, ..)) =
+        downgrades_of(&revert.objects).find(|(key, ..)| has_logged_migration(case, key))
+    {
+        let reason = format!(
+            "the downgrade of {key} may be one-way: its new pods have logged a migration, and the old version may not start on that data"
+        );
+        return for_review(&application.policy, &reason);
     }
     let all = Vec::from_iter(findings(case).map(|(_, finding)| finding));
     let mut risky = stopping_downgrades(&revert.objects)

@@ -76,7 +76,7 @@ pub enum Feature {
     Rewrites,
     /// Failing synthetic checks are an impact, and routes list their hosts and paths.
     Checks,
-    /// Findings say whether only pods from before a repair serve.
+    /// Findings say whether only pods from before a repair serve, and statuses say when pods logged a migration.
     OldPods,
     /// Statuses say which services are idle.
     Users,

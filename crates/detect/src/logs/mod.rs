@@ -13,6 +13,7 @@ mod callees;
 mod history;
 mod level;
 mod line;
+mod migration;
 mod new_errors;
 mod sample;
 mod tail;
@@ -32,6 +33,7 @@ pub(crate) use tail::LastWords;
 use crate::WorkloadView;
 use crate::clues::Scene;
 use history::{ContainerLog, Errors};
+use regraft_model::impact::ObjectChange;
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -57,6 +59,8 @@ pub struct Logs {
     workloads: BTreeMap<ObjectKey, WorkloadLogs>,
     /// By the UID of a pod that exists, and the name of a container.
     ends: BTreeMap<String, BTreeMap<String, End>>,
+    /// When each workload last logged a migration.
+    migrations: BTreeMap<ObjectKey, Timestamp>,
 }
 
 /// A change of a workload whose pods are compared with those before it.
@@ -112,6 +116,8 @@ impl Logs {
 
     /// Drops the logs that nobody reads any more. Those of old pods stay while their workload is read.
     pub fn sweep(&mut self, now: Timestamp) {
+        self.migrations
+            .retain(|_, at| now <= at.plus(ObjectChange::MAX_AGE));
         self.workloads.retain(|_, known| {
             let is_kept = |log: &ContainerLog| log.was_read_within(KEEP_FOR, now);
             known.containers.retain(|_, log| log.is_old || is_kept(log));
@@ -150,6 +156,12 @@ impl Logs {
             .filter(|_| now <= usual.read_at.plus(FRESH_FOR))
     }
 
+    /// When a workload last logged that it applies a migration, if that was within the last hour.
+    #[must_use]
+    pub fn migrated_at(&self, workload: &ObjectKey) -> Option<Timestamp> {
+        self.migrations.get(workload).copied()
+    }
+
     /// The first line of the steady errors that began within a period.
     #[must_use]
     pub fn first_error(
@@ -174,6 +186,9 @@ impl Logs {
         (tail, templates): (Tail, Vec<String>),
         now: Timestamp,
     ) {
+        if let Some(at) = tail.migrated_at.max(self.migrated_at(workload)) {
+            self.migrations.insert(workload.clone(), at);
+        }
         if let LogPart::End { run, .. } = read.part {
             let ends = self.ends.entry(read.uid.clone()).or_default();
             let words = tail.last_words;

@@ -1,6 +1,7 @@
 //! A piece of a container's log, reduced to its redacted error lines and its last words.
 
 use super::line::{Line, Severity};
+use super::migration::applies_migration;
 use crate::clues::is_final_line;
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{Seconds, Timestamp};
@@ -28,6 +29,8 @@ pub struct Tail {
     /// Whether a line names a level below warning.
     pub(super) has_info: bool,
     pub(super) last_words: LastWords,
+    /// The time of its last line that reports a migration.
+    pub(super) migrated_at: Option<Timestamp>,
     /// Whether newer lines may be missing.
     pub(super) may_lag: bool,
 }
@@ -82,6 +85,10 @@ impl Tail {
         Some(Self {
             begins: Some(*begins),
             may_lag: false,
+            migrated_at: stamped
+                .iter()
+                .rfind(|(_, line)| applies_migration(line))
+                .map(|(at, _)| *at),
             ordinary: ordinary
                 .map(|(at, line)| (*at, checksum(&line.message)))
                 .collect(),

@@ -1,4 +1,4 @@
-//! What logs add to the status of a service: the callees that its errors name, and errors that only its new pods print.
+//! What logs add to the status of a service: the callees that its errors name, errors that only its new pods print, and its migrations.
 //!
 //! Guarantees: nothing here holds the text of a log. Request metrics know better than logs whether users suffer.
 
@@ -24,6 +24,9 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
         return;
     };
     let (census, key) = (&observed.census, &service.workload);
+    if target.state.supports(Feature::OldPods) {
+        service.migrated_at = service.migrated_at.max(census.logs.migrated_at(key));
+    }
     let has_logs = census.logs.has(key) || !census.has_only_ready_pods(key);
     let Some(workload) = has_logs.then(|| observed.live.get(key)).flatten() else {
         return;

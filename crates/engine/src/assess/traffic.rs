@@ -54,6 +54,7 @@ pub(super) fn services(
             Some(known) => structure_of(known),
             None => ServiceStatus {
                 workload: key.clone(),
+                migrated_at: known.and_then(|known| known.migrated_at),
                 ..ServiceStatus::default()
             },
         };
@@ -90,6 +91,7 @@ pub(super) fn services(
             ..
         } = service;
         !(addresses.is_empty() && reads.is_empty() && calls.is_empty() && watched.is_empty())
+            || service.migrated_at.is_some()
     };
     served(target, rendered, status)
         .into_iter()
@@ -171,6 +173,7 @@ fn structure_of(known: &ServiceStatus) -> ServiceStatus {
         addresses: known.addresses.clone(),
         reads: known.reads.clone(),
         calls: known.calls.clone(),
+        migrated_at: known.migrated_at,
         ..ServiceStatus::default()
     }
 }

@@ -5,11 +5,14 @@
 //! ```
 //!
 //! Guarantees: a revert that changes no version crosses no migration. In doubt, a migration has run.
-//! Assumptions: a program that migrates without any sign in its manifests shows only once its old version cannot start.
+//! Assumptions: a program that migrates without any sign in its manifests or its log shows only once its old version cannot start.
 
+mod logged;
 mod signs;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use logged::has_logged_migration;
 
 use crate::hooks::{is_run_once, never_runs, runs_at_upgrade};
 use crate::revert::Changes;

@@ -97,3 +97,26 @@ fn a_revert_whose_version_cannot_start_is_taken_back_while_an_old_pod_serves() {
     );
     assert!(!pages.contains("the commit stays"), "{pages}");
 }
+
+#[test]
+fn a_downgrade_is_proposed_if_the_new_pods_have_logged_a_migration() {
+    let applied = "INFO  [alembic.runtime.migration] Running upgrade 1f3a -> 9c2e, add orders";
+    let nothing = "Schema \"public\" is up to date. No migration necessary.";
+    for (line, phase) in [(applied, Phase::Proposed), (nothing, Phase::Committed)] {
+        let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+        shop.engine.enable_logs();
+        // The migration of the old version does not count.
+        shop.print("web-1", applied, -600..-599);
+        shop.push(&[("web", server("web", 2, ""))]);
+        shop.print("web-2-n1", line, 0..1);
+        shop.crash("web", "panic");
+        shop.await_phase("web", phase);
+        let guards = format!("{:?}", shop.incident("web").guards);
+        assert_eq!(
+            guards.contains("have logged a migration"),
+            phase == Phase::Proposed,
+            "{guards}"
+        );
+        assert!(!guards.contains("add orders"), "{guards}");
+    }
+}
