@@ -34,6 +34,8 @@ pub(crate) struct Calls {
     are_measured: bool,
     /// When a request last failed for a callee.
     failed_at: Option<i64>,
+    /// A service that no call reaches, whatever its pods do, and since when.
+    cut: Option<(&'static str, i64)>,
 }
 
 impl Calls {
@@ -44,8 +46,27 @@ impl Calls {
         Self {
             are_there: is_wanted && is_measured && options.plant.is_none(),
             are_measured: rng.chance(MEASURED_SHARE),
-            failed_at: None,
+            ..Self::default()
         }
+    }
+
+    /// Calls of which the callers have metrics.
+    pub(crate) fn with_metrics() -> Self {
+        Self {
+            are_there: true,
+            are_measured: true,
+            ..Self::default()
+        }
+    }
+
+    /// Every call to a service fails from this time on. The service need not run in the cluster.
+    pub(crate) fn cut_off(&mut self, service: &'static str, since: i64) {
+        self.cut = Some((service, since));
+    }
+
+    pub(crate) fn is_cut_off(&self, service: &str, now: i64) -> bool {
+        self.cut
+            .is_some_and(|(name, since)| name == service && now >= since)
     }
 
     /// The service that a workload calls.
@@ -59,6 +80,10 @@ impl Calls {
         let Some(name) = self.callee(workload) else {
             return 0.0;
         };
+        if self.is_cut_off(name, now) {
+            self.failed_at = Some(now);
+            return PASSED_ON;
+        }
         let mut objects = cluster.objects.values();
         let Some(callee) =
             objects.find(|object| object.kind() == "Deployment" && object.name() == name)

@@ -17,6 +17,7 @@ mod ailments;
 mod apart;
 mod apply;
 mod base;
+mod callers;
 mod calls;
 mod check;
 mod content;
@@ -85,6 +86,8 @@ pub enum Troubles {
     Rush,
     /// None. Instead, a member is sick, or a source of evidence breaks, around the time of a release, with the default Policy.
     Sick,
+    /// None. Instead, requests fail after a commit to a service that another one calls, with the default Policy.
+    Callers,
 }
 
 impl Troubles {
@@ -145,6 +148,7 @@ impl Outcome {
             Troubles::Defaults => " --defaults",
             Troubles::Rush => " --rush",
             Troubles::Sick => " --sick",
+            Troubles::Callers => " --callers",
         };
         format!(
             "BROKEN {promise}\n  {}\n  seed {}, step {}\n\nlast lines of the trace:\n{}\n\nreproduce it with\n  \

@@ -187,6 +187,9 @@ impl World {
     pub(crate) fn feed(&mut self, member: usize, mut event: Event) {
         if let Some(bug) = self.plant {
             bug.misread(&mut event);
+            if let Some(callers) = &self.callers {
+                callers.misread(bug, &mut event);
+            }
         }
         let now = self.clock(member);
         let life = self.members[member].life;
@@ -203,7 +206,14 @@ impl World {
             return;
         }
         let effects = engine.on(known.inbox.drain(..), now);
-        for effect in effects {
+        for mut effect in effects {
+            if let Some(bug) = self.plant {
+                bug.missend(&mut effect);
+            }
+            if let (Some(callers), Some(engine)) = (&mut self.callers, &self.members[member].engine)
+            {
+                callers.hear_page(&effect, &engine.view().incidents, self.now);
+            }
             self.note_effect(member, &effect);
             self.note_page(member, &effect);
             self.hear_page(member, &effect);

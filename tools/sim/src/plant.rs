@@ -104,6 +104,22 @@ pub enum PlantedBug {
     GreenWhileFailing,
     /// A status leaves its blind spots out, so nobody hears of them.
     BlindSpotUnreported,
+    /// The revert of a commit that switches a service off is pushed, and not proposed.
+    SwitchOffReverted,
+    /// The repo drops a commit's mark as intended.
+    MarkUnread,
+    /// A mark as intended lasts for one minute, whatever it says.
+    MarkCutShort,
+    /// Failed requests count as successes.
+    ErrorsUnseen,
+    /// The failed requests of a caller count as successes.
+    CallerErrorsUnseen,
+    /// Metrics go on showing the errors of a version that is gone.
+    ErrorsLinger,
+    /// A revert that brings no relief pages only when regraft gives up.
+    UselessRevertSilent,
+    /// A warning wakes people like a page.
+    WarningsPage,
 }
 
 impl PlantedBug {
@@ -157,6 +173,14 @@ impl PlantedBug {
         PlantedBug::VerifiesUnseen,
         PlantedBug::GreenWhileFailing,
         PlantedBug::BlindSpotUnreported,
+        PlantedBug::SwitchOffReverted,
+        PlantedBug::MarkUnread,
+        PlantedBug::MarkCutShort,
+        PlantedBug::ErrorsUnseen,
+        PlantedBug::CallerErrorsUnseen,
+        PlantedBug::ErrorsLinger,
+        PlantedBug::UselessRevertSilent,
+        PlantedBug::WarningsPage,
     ];
 
     /// The ailment that shows it, if only one does.
@@ -219,6 +243,21 @@ impl PlantedBug {
         )
     }
 
+    /// Whether only the worlds with a caller and its callee show it.
+    pub(crate) fn needs_callers(self) -> bool {
+        matches!(
+            self,
+            PlantedBug::SwitchOffReverted
+                | PlantedBug::MarkUnread
+                | PlantedBug::MarkCutShort
+                | PlantedBug::ErrorsUnseen
+                | PlantedBug::CallerErrorsUnseen
+                | PlantedBug::ErrorsLinger
+                | PlantedBug::UselessRevertSilent
+                | PlantedBug::WarningsPage
+        )
+    }
+
     /// Whether only people who arrange files otherwise show it.
     pub(crate) fn is_about_arrangements(self) -> bool {
         matches!(
@@ -242,7 +281,7 @@ impl PlantedBug {
             PlantedBug::StormIgnored => Some(Bug::StormIgnored),
             PlantedBug::ReleasesAreStorm => Some(Bug::ReleasesAreStorm),
             PlantedBug::StormIsFinal => Some(Bug::StormIsFinal),
-            PlantedBug::ConsentIgnored => Some(Bug::ConsentIgnored),
+            PlantedBug::ConsentIgnored | PlantedBug::SwitchOffReverted => Some(Bug::ConsentIgnored),
             PlantedBug::NewestBlamed => Some(Bug::NewestBlamed),
             PlantedBug::RefusalForgotten => Some(Bug::RefusalForgotten),
             PlantedBug::MergeUnseen => Some(Bug::MergeUnseen),
@@ -258,7 +297,7 @@ impl PlantedBug {
             PlantedBug::MigrationIgnored => Some(Bug::MigrationIgnored),
             PlantedBug::AwayBlocks => Some(Bug::AwayBlocks),
             PlantedBug::ApprovalQueues => Some(Bug::ApprovalQueues),
-            PlantedBug::SilentWait => Some(Bug::SilentWait),
+            PlantedBug::SilentWait | PlantedBug::UselessRevertSilent => Some(Bug::SilentWait),
             PlantedBug::SickKeepsWork => Some(Bug::SickKeepsWork),
             PlantedBug::VerifiesUnseen => Some(Bug::VerifiesUnseen),
             PlantedBug::BlindSpotUnreported => Some(Bug::BlindSpotUnreported),
@@ -317,6 +356,14 @@ impl PlantedBug {
             PlantedBug::VerifiesUnseen => "verifies-unseen",
             PlantedBug::GreenWhileFailing => "green-while-failing",
             PlantedBug::BlindSpotUnreported => "blind-spot-unreported",
+            PlantedBug::SwitchOffReverted => "switch-off-reverted",
+            PlantedBug::MarkUnread => "mark-unread",
+            PlantedBug::MarkCutShort => "mark-cut-short",
+            PlantedBug::ErrorsUnseen => "errors-unseen",
+            PlantedBug::CallerErrorsUnseen => "caller-errors-unseen",
+            PlantedBug::ErrorsLinger => "errors-linger",
+            PlantedBug::UselessRevertSilent => "useless-revert-silent",
+            PlantedBug::WarningsPage => "warnings-page",
         }
     }
 }

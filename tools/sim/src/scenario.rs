@@ -54,6 +54,8 @@ pub(crate) enum Theme {
     Defaults,
     /// One sick member and one bad release, under the default Policy.
     Sick,
+    /// One commit to a callee, and what its caller suffers, under the default Policy.
+    Callers,
 }
 
 impl Scenario {

@@ -158,6 +158,9 @@ impl Traffic {
 
     /// Requests a second that reach a workload.
     fn requests(&mut self, cluster: usize, workload: &Object, now: i64) -> f64 {
+        if self.calls.is_cut_off(workload.name(), now) {
+            return 0.0;
+        }
         let key = workload.key();
         let is_surge = self.surges.iter();
         let mut is_surge = is_surge.filter(|it| it.workload == key.name && it.holds(cluster, now));

@@ -3,6 +3,7 @@
 
 use crate::ailments::Ailments;
 use crate::apply::ApplyRun;
+use crate::callers::Callers;
 use crate::calls::Calls;
 use crate::check::Checks;
 use crate::defaults::Defaults;
@@ -153,6 +154,8 @@ pub(crate) enum Occurrence {
     FollowReleases,
     /// The story of a world with a sick member or an outage moves on.
     FollowSickness,
+    /// The story of a caller and its callee moves on.
+    FollowCallers,
     /// Days pass without regraft.
     Away,
     Calm,
@@ -183,6 +186,7 @@ pub(crate) struct World {
     pub(crate) teams: Teams,
     pub(crate) defaults: Defaults,
     pub(crate) sick: Sick,
+    pub(crate) callers: Option<Callers>,
     pub(crate) flux: Option<Flux>,
     pub(crate) runs: BTreeMap<u64, ApplyRun>,
     pub(crate) next_run: u64,
@@ -206,6 +210,11 @@ impl World {
             Some(_) => Sick::default(),
             None => Sick::drawn(seed, options, &mut scenario),
         };
+        let callers = if defaults.is_some() || sick.is_there() {
+            None
+        } else {
+            Callers::drawn(seed, options, &mut scenario)
+        };
         let options = &match defaults {
             Some(_) => Options {
                 troubles: Troubles::Defaults,
@@ -215,13 +224,20 @@ impl World {
                 troubles: Troubles::Sick,
                 ..*options
             },
+            None if callers.is_some() => Options {
+                troubles: Troubles::Callers,
+                ..*options
+            },
             None => teams::draw(seed, options, &mut scenario),
         };
         let mut ailments = Ailments::drawn(seed, options, &mut scenario);
         let mut traffic = Traffic::drawn(seed, options, scenario.clusters.len(), scenario.chaos_ms);
-        traffic.calls = Calls::drawn(seed, options, traffic.is_measured);
+        traffic.calls = match callers {
+            Some(_) => Calls::with_metrics(),
+            None => Calls::drawn(seed, options, traffic.is_measured),
+        };
         let past = Past::drawn(seed, options);
-        traffic.is_measured |= past.is_there() || sick.needs_metrics();
+        traffic.is_measured |= past.is_there() || sick.needs_metrics() || callers.is_some();
         if ailments.are_there() {
             (traffic.is_measured, traffic.patience) = (true, ailments.patience());
         }
@@ -253,6 +269,7 @@ impl World {
             defaults: defaults.unwrap_or_default(),
             flux: sick.needs_flux().then(Flux::default),
             sick,
+            callers,
             runs: BTreeMap::new(),
             next_run: 0,
             checks: Checks::default(),
@@ -447,6 +464,7 @@ impl World {
             Occurrence::CheckHealing => self.check_healing(),
             Occurrence::FollowReleases => self.follow_releases(),
             Occurrence::FollowSickness => self.follow_sickness(),
+            Occurrence::FollowCallers => self.follow_callers(),
             Occurrence::Away => self.be_away(),
             Occurrence::Calm => self.calm_down(),
             Occurrence::Rest => self.rest(),

@@ -130,6 +130,23 @@ fn each_outage_of_each_source_keeps_every_promise() {
     assert!(tally.outcomes.contains_key("Verified"), "{tally:?}");
 }
 
+/// The first seven seeds have each plot once, without a fault of a member.
+#[test]
+fn useless_reverts_second_faults_and_meant_commits_keep_every_promise() {
+    let reached = check(Troubles::Callers, 7).callers;
+    assert_eq!(reached["reverts that cure"], 3, "{reached:?}");
+    assert!(reached["reverts without relief"] > 0, "{reached:?}");
+    assert_eq!(reached["second faults"], 1, "{reached:?}");
+    assert_eq!(reached["proposals against intent"], 2, "{reached:?}");
+    assert_eq!(reached["takeovers"], 0, "{reached:?}");
+}
+
+#[test]
+fn the_same_plots_keep_every_promise_while_members_have_faults() {
+    let reached = check_from(8, Troubles::Callers, 28).callers;
+    assert!(reached["takeovers"] > 0, "{reached:?}");
+}
+
 /// One world in a hundred gets that far, so fifty are too few to rely on. If a change moves the worlds, choose another seed.
 #[test]
 fn a_shared_base_is_reverted_without_a_broken_promise() {

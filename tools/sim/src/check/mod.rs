@@ -133,6 +133,8 @@ pub struct Tally {
     pub sick: BTreeMap<&'static str, u64>,
     /// The worlds with an outage that ran to their end, by `source/fault/scope`.
     pub outages: BTreeMap<String, u64>,
+    /// The worlds with a caller and its callee, by what they reached.
+    pub callers: BTreeMap<&'static str, u64>,
     /// Log entries.
     pub entries: u64,
 }
@@ -151,6 +153,7 @@ impl Tally {
             (&mut self.acts, &other.acts),
             (&mut self.defaults, &other.defaults),
             (&mut self.sick, &other.sick),
+            (&mut self.callers, &other.callers),
         ] {
             for (word, count) in others {
                 *own.entry(word).or_default() += count;

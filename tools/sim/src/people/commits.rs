@@ -1,5 +1,6 @@
 //! What people commit: the beginning, releases good and bad, files that cannot be read, and order in the end.
 
+use crate::callers::Callers;
 use crate::content::{Application, Content, Flavour, Image, Strategy, Workload};
 use crate::git::{Author, Tree, is_sound};
 use crate::world::World;
@@ -38,6 +39,7 @@ impl World {
                 // One pod alone is restarted by people only.
                 let replicas = self.rng.range(1, 2) + i64::from(self.past.is_there());
                 let shape = self.defaults.shape_of(name).or(self.sick.shape());
+                let shape = shape.or(self.callers.is_some().then_some(Callers::SHAPE));
                 let (strategy, replicas) = shape.unwrap_or((Strategy::Hasty, replicas));
                 let content = Content::Deployment(Workload {
                     namespace: name.clone(),

@@ -143,7 +143,7 @@ impl World {
         self.members.iter().position(|member| member.id == *id)
     }
 
-    pub(super) fn is_all_verified(&self) -> bool {
+    pub(crate) fn is_all_verified(&self) -> bool {
         let statuses = self.raft.view.statuses.values();
         let settled = statuses.filter(|status| status.verified.is_some() && is_settled(status));
         let planned = self.scenario.applications.iter();

@@ -360,3 +360,64 @@ fn a_failure_behind_an_unreported_blind_spot_is_found() {
     let seed = (29..29 + SEEDS).find(is_silent).unwrap();
     check_with_sickness(bug, seed, &["silence"]);
 }
+
+/// A bug that breaks a promise in a world with a caller and its callee. Without the bug, that world keeps all promises.
+///
+/// It may break another promise in another plot, so the search goes on after a broken seed.
+#[track_caller]
+fn check_with_callers(bug: PlantedBug, first: u64, promise: &str) {
+    let options = |plant| Options {
+        plant,
+        troubles: Troubles::Callers,
+        ..Options::default()
+    };
+    let shows_it = |seed: &u64| {
+        let violation = run(*seed, &options(Some(bug))).violation;
+        violation.is_some_and(|violation| violation.promise.starts_with(promise))
+    };
+    let Some(seed) = (first..first + SEEDS).find(shows_it) else {
+        panic!("{bug} does not break `{promise}` in {SEEDS} worlds");
+    };
+    let control = run(seed, &options(None));
+    assert!(control.violation.is_none(), "{}", control.report());
+}
+
+#[test]
+fn a_pushed_revert_of_a_planned_stop_is_found() {
+    check_with_callers(PlantedBug::SwitchOffReverted, 6, "intent");
+}
+
+#[test]
+fn a_pushed_revert_of_a_marked_commit_is_found() {
+    check_with_callers(PlantedBug::MarkUnread, 7, "intent");
+}
+
+#[test]
+fn a_page_while_a_mark_lasts_is_found() {
+    check_with_callers(PlantedBug::MarkCutShort, 7, "mark");
+}
+
+#[test]
+fn a_release_that_is_good_while_its_requests_fail_is_found() {
+    check_with_callers(PlantedBug::ErrorsUnseen, 5, "pending");
+}
+
+#[test]
+fn a_useless_revert_without_a_page_is_found() {
+    check_with_callers(PlantedBug::UselessRevertSilent, 4, "follow-up");
+}
+
+#[test]
+fn a_page_after_the_cure_is_found() {
+    check_with_callers(PlantedBug::ErrorsLinger, 1, "cure");
+}
+
+#[test]
+fn a_second_page_for_one_fault_is_found() {
+    check_with_callers(PlantedBug::WarningsPage, 4, "once");
+}
+
+#[test]
+fn a_second_fault_without_an_incident_is_found() {
+    check_with_callers(PlantedBug::CallerErrorsUnseen, 3, "incidents");
+}
