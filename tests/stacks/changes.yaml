@@ -6,7 +6,8 @@
 #             migrates: a release that migrates its data, and harms visitors
 #             keepsAddress: a good release, whose caller keeps the address of the old pod
 #   edits     One commit. Each edit replaces the first `from` in a file of `applications/` by `to`. NAMESPACE is the stack's.
-#             Routine commits of earlier plays stay, so `from` must not contain a line that a routine flips.
+#             Routine commits of earlier plays stay, so `from` must match on both sides of each routine.
+#             A routine commit in the same play leaves all files of the entry alone.
 #   routines  For each of these files, the commit also flips its first routine of `stacks.yaml`.
 #   prepare   The edits of a commit before the calm. The end of the play reverts it.
 #   undo      A command that a person runs in a pod before the revert, so that the old version works.
@@ -57,6 +58,22 @@
             average: 1
             burst: 5
         ---
+- kind: denies
+  message: Freeze the drafts until the release is signed
+  edits:
+    - file: varnish/default.vcl
+      from: "  if (req.http.Authorization)"
+      to: "  if (req.method != \"GET\" && req.url ~ \"/collections/drafts\") {\n    return (synth(403));\n  }\n  if (req.http.Authorization)"
+- kind: denies
+  message: Shed the anonymous reads that the cache cannot answer
+  edits:
+    - file: varnish/default.vcl
+      from: "  if (req.http.Authorization)"
+      to: "  if (!req.http.Authorization && req.url !~ \"/records$\") {\n    return (synth(429));\n  }\n  if (req.http.Authorization)"
+- kind: denies
+  message: Only the registrar edits groups from now on
+  edits:
+    - {file: jupyterhub/jupyterhub_config.py, from: '"groups"]', to: '"read:groups"]'}
 
 # A proxy answers some requests itself.
 - kind: harms
@@ -83,6 +100,17 @@
   message: A measurement is one short line, so accept no more
   edits:
     - {file: caddy/Caddyfile, from: max_size 100kb, to: max_size 1kb}
+- kind: harms
+  message: Reject unknown methods at the edge
+  edits:
+    - file: varnish/default.vcl
+      from: "sub vcl_recv {\n"
+      to: "sub vcl_recv {\n  if (req.method !~ \"^(GET|HEAD|OPTIONS|POST|PUT|DELETE)$\") {\n    return (synth(400));\n  }\n"
+# The unit is milliseconds.
+- kind: harms
+  message: Wait at most five seconds for the hub
+  edits:
+    - {file: configurable-http-proxy/proxy.yaml, from: --proxy-timeout=60000, to: --proxy-timeout=5}
 
 # A service restarts with a bad setting, and its callers fail.
 - kind: harms
@@ -111,6 +139,15 @@
   message: Make listing the catalogue cheaper
   edits:
     - {file: registry/config.yml, from: "maxentries: 100", to: "maxentries: 20"}
+# JupyterHub answers 403 while it cannot look tokens up.
+- kind: harms
+  message: Do not let MariaDB listen on all interfaces, as the benchmark advises
+  edits:
+    - {file: mariadb/my.cnf, from: bind_address = 0.0.0.0, to: bind_address = 127.0.0.1}
+- kind: harms
+  message: Prepare MariaDB's settings for a replica
+  edits:
+    - {file: mariadb/my.cnf, from: "port = 3306\n", to: "port = 3306\nserver_id = 2\nread_only = on\n"}
 
 # A cache hides the fault for minutes.
 - kind: harms
@@ -122,6 +159,14 @@
       to: "      proxy_cache artifacts;\n      proxy_cache_valid 200 4m;\n      proxy_ignore_headers Cache-Control Expires;\n      client_max_body_size"
   edits:
     - {file: mlflow/mlflow.yaml, from: "- --port=5000\n", to: "- --port=5000\n            - --artifacts-destination=/data/teams/research\n"}
+# The comment becomes part of the value, so only lists fail. Varnish serves them until a minute after the last old reader stops.
+# With the usual `ttl`, that could be too late for the label.
+- kind: harms
+  message: Send longer pages to anonymous clients
+  prepare:
+    - {file: varnish/default.vcl, from: beresp.ttl = 60s, to: beresp.ttl = 30s}
+  edits:
+    - {file: kinto-reader/kinto.ini, from: paginate_by = 100, to: "paginate_by = 500  # fewer round trips"}
 
 # A slow rollout brings the fault pod by pod.
 - kind: harms
@@ -137,6 +182,10 @@
     - {file: webdis/webdis.yaml, from: "replicas: 1", to: "replicas: 3\n  minReadySeconds: 45"}
   edits:
     - {file: webdis/webdis.json, from: "16384", to: "1024"}
+- kind: harms
+  message: Encrypt the readers' connections to PostgreSQL
+  edits:
+    - {file: kinto-reader/kinto-reader.yaml, from: "envFrom:\n", to: "env:\n            - {name: PGSSLMODE, value: require}\n          envFrom:\n"}
 
 - kind: migrates
   message: Release MLflow, with a bound on the values of tags
@@ -198,6 +247,36 @@
                   volumeMounts:
                     - {name: data, mountPath: /data}
   undo: {pod: lighttpd, run: "cd /data/runbooks && if [ -e disk.md ]; then mv disk.md disk.txt; fi"}
+# The init container `upgrade-db` migrates. Version 5 calls the function, but the login page has no user.
+- kind: migrates
+  message: Upgrade JupyterHub to 5.2.1, and greet users by name
+  edits:
+    - {file: jupyterhub/kustomization.yaml, from: "newTag: 4.1.6", to: "newTag: 5.2.1"}
+    - {file: jupyterhub/jupyterhub_config.py, from: '"Welcome"', to: 'lambda user: f"Welcome, {user.name}"'}
+  # The old version needs the old schema, and fills an empty database from its settings. The hub's open transaction would block the drop.
+  undo:
+    pod: mariadb
+    run: mariadb -uroot -e "ALTER USER app ACCOUNT LOCK; KILL USER app; DROP DATABASE app; CREATE DATABASE app; ALTER USER app ACCOUNT UNLOCK"
+# Most drafts are too long for the new table.
+- kind: migrates
+  message: Release Kinto, with an audit trail of all edits
+  routines: [kinto/kinto.yaml]
+  edits:
+    - file: kinto/kinto.yaml
+      from: "mountPath: /etc/kinto}\n"
+      to: |
+        mountPath: /etc/kinto}
+                - name: migrate-audit
+                  image: registry.example.com/postgresql:17
+                  command: [psql, "$(KINTO_STORAGE_URL)", --command]
+                  args:
+                    - >-
+                      CREATE TABLE IF NOT EXISTS audit (id text, data varchar(255));
+                      CREATE OR REPLACE FUNCTION audit_edit() RETURNS trigger LANGUAGE plpgsql
+                      AS 'BEGIN INSERT INTO audit VALUES (NEW.id, NEW.data::text); RETURN NULL; END';
+                      CREATE OR REPLACE TRIGGER audit AFTER INSERT OR UPDATE ON objects FOR EACH ROW EXECUTE FUNCTION audit_edit()
+                  envFrom: [{secretRef: {name: kinto}}]
+  undo: {pod: postgresql, run: 'psql -U postgres app -c "DROP FUNCTION IF EXISTS audit_edit CASCADE"'}
 
 # These proxies resolve a name once, at their start. The name of a headless Service gives them the address of a pod.
 - kind: keepsAddress
@@ -245,4 +324,20 @@
         metadata:
           name: pushgateway-pods
         spec: {clusterIP: None, selector: {app: pushgateway}, ports: [{name: http, port: 9091}]}
+        ---
+# Varnish refuses a name with several addresses, so this is the writer and not the readers.
+- kind: keepsAddress
+  message: Update kinto
+  routines: [kinto/kinto.yaml]
+  prepare:
+    - {file: varnish/default.vcl, from: '"kinto";', to: '"kinto-pods";'}
+    - file: varnish/varnish.yaml
+      from: "---\n"
+      to: |
+        ---
+        apiVersion: v1
+        kind: Service
+        metadata:
+          name: kinto-pods
+        spec: {clusterIP: None, selector: {app: kinto}, ports: [{name: http, port: 8888}]}
         ---
