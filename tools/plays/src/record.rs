@@ -42,7 +42,10 @@ pub(crate) fn fill(site: &Site<'_>, quota: &Quota, seeds: &AtomicU64) -> Result<
         }
         // If the label is known in advance, no second site starts a play for the same place.
         let claim = match kind.labels() {
-            [label] => quota.claim(kind, *label, site.is_beside_argo_cd),
+            [label] => match quota.claim(kind, *label, site.is_beside_argo_cd) {
+                None => continue,
+                claim => claim,
+            },
             _ => None,
         };
         let script = Script::draw(site, kind, seed)?;
