@@ -32,7 +32,7 @@ const WORKLOAD_OF_POD: &str = "(.+?)(?:-[bcdfghjklmnpqrstvwxz2-9]{5,10})?-[a-z0-
 
 /// Most bytes, once escaped, of the namings in one query. With all that a query adds, its request line stays below the 8 KiB that
 /// proxies allow.
-const MAX_NAMINGS_BYTES: usize = 4800;
+const MAX_NAMINGS_BYTES: usize = 4650;
 
 /// The pods that a query is about.
 #[derive(Clone, Copy, Debug)]
