@@ -231,6 +231,7 @@ pub(super) const STARTS_REGRAFT: &str = "accept/lib";
 
 /// The long searches and the dearest plays. They run with `--full`, or if a filter names them.
 pub(super) const FULL_ONLY: &[&str] = &[
+    "engine/steps::answers::a_slow_version_is_blamed",
     "engine/steps::month",
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
@@ -287,6 +288,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "sim/planted",
     "sim/seeds::every_invariant_holds_in_fifty",
     "sim/seeds::nine_more",
+    "sim/seeds::the_same_plots",
     "telemetry/real::replicas::each_scrape_counts_once_with_two_replicas_of_prometheus_3",
     "telemetry/real::spring",
     "telemetry/real::victoriametrics",
