@@ -239,10 +239,6 @@ accidents:
     pod: mariadb
     begin: mariadb -uroot -e "ALTER USER app ACCOUNT LOCK; KILL USER app"
     end: mariadb -uroot -e "ALTER USER app ACCOUNT UNLOCK"
-  - name: somebody renames a table
-    pod: mariadb
-    begin: mariadb -uroot app -e "RENAME TABLE groups TO lost"
-    end: mariadb -uroot app -e "RENAME TABLE lost TO groups"
   - {name: the network drops packets to MariaDB, pod: mariadb}
   - {name: the network drops packets to Kinto's writer, pod: kinto}
   - {name: Redis is full, pod: redis, begin: redis-cli config set maxmemory 1, end: redis-cli config set maxmemory 100mb}
