@@ -246,11 +246,13 @@ fn measure(target: Target<'_>, rendered: &Rendered, release: &mut Release) {
     {
         if let Some(key) = workloads(rendered).find(|key| key.qualified_name() == *workload) {
             let now = figures(target, key, release.at);
+            // A member without metrics, as just after its start, keeps what was measured before.
+            let has_metrics = now.requests.is_some() || now.memory_kib.is_some();
             // Pods take their restarts and their logs with them.
             *after = Figures {
                 restarts: now.restarts.max(after.restarts),
                 new_error_lines: now.new_error_lines.max(after.new_error_lines),
-                ..now
+                ..if has_metrics { now } else { *after }
             };
         }
     }

@@ -1,7 +1,7 @@
 //! The verdicts on releases, and the fleet's memory of bad versions.
 
 use crate::scenarios::services::{Services, deployment};
-use crate::scenarios::storefront::{Storefront, manifest};
+use crate::scenarios::storefront::{MetricsFault, Storefront, manifest};
 use crate::world::objects::deployment_status;
 use crate::world::{World, assert_contains};
 use regraft_model::TargetKey;
@@ -281,4 +281,18 @@ fn a_release_names_the_workload_that_it_deletes() {
         releases(&world, "web")[0].summary(),
         "deleted Deployment front"
     );
+}
+
+#[test]
+fn a_member_that_starts_without_metrics_keeps_the_figures_of_a_pending_release() {
+    let mut shop = Storefront::with_counters();
+    shop.commit("cart", manifest("cart", "2"));
+    shop.pass(120);
+    shop.metrics_fault = Some(MetricsFault::Fails);
+    shop.pass(60);
+    let counted = |shop: &Storefront| releases(shop, "cart")[0].figures[0].after.requests;
+    assert!(counted(&shop) > Some(0));
+    shop.restart();
+    shop.pass(300);
+    assert!(counted(&shop) > Some(0));
 }

@@ -1,6 +1,6 @@
 //! `regraft up` on a repository without `.regraft/`: from the choice of folders to a proposed revert, and on to `regraft init`.
 
-use crate::up::{ASK_INTERVAL, Home};
+use crate::up::{ASK_INTERVAL, Home, OwnPorts};
 use crate::{REPAIR_BOUND, SETTLE_BOUND, folder_with};
 use regraft_testbed::fleet::list;
 use regraft_testbed::{Author, BareRepository, ControlPlane, TestDir, WorkClone, wait};
@@ -76,7 +76,9 @@ fn a_repository_without_configuration_is_deployed_healed_and_moved_into_git() {
 
     the_user_sees_each_folder_before_anything_changes(&home, &plane);
 
-    let mut member = home.up(home.path(), &[&CHOSEN[..], &["--yes"]].concat());
+    let ports = OwnPorts::reserve();
+    let first_run = [&CHOSEN[..], &ports.flags(), &["--yes"]].concat();
+    let mut member = home.up(home.path(), &first_run);
     home.wait_synced(&mut member, &person.head().unwrap());
     wait_for_all(&home, |row| {
         row["sync"] == "Synced" && row["mode"] == "observe"

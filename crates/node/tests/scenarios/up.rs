@@ -4,8 +4,8 @@
 use crate::{SETTLE_BOUND, folder_with};
 use regraft_testbed::fleet::list;
 use regraft_testbed::{
-    Author, BareRepository, Binary, ControlPlane, Credentials, GitServer, HttpOptions, Process,
-    Program, TestDir, wait,
+    Author, BareRepository, Binary, ControlPlane, Credentials, GitServer, HttpOptions, Port,
+    Process, Program, TestDir, wait,
 };
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -26,6 +26,24 @@ metadata: {name: shop}
 spec: {path: apps/shop, clusters: [staging], namespace: default}
 ";
 const MAP: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shop}\ndata: {step: one}\n";
+
+/// The ports of a member that stops and starts again. Another test's member could take the default ones in between.
+pub(crate) struct OwnPorts([(Port, String); 2]);
+
+impl OwnPorts {
+    pub(crate) fn reserve() -> Self {
+        Self([(); 2].map(|()| {
+            let port = Port::reserve().unwrap();
+            let number = port.number().to_string();
+            (port, number)
+        }))
+    }
+
+    pub(crate) fn flags(&self) -> [&str; 4] {
+        let [(_, http), (_, raft)] = &self.0;
+        ["--http-port", http, "--raft-port", raft]
+    }
+}
 
 /// A person's home folder, with a kubeconfig at the usual place.
 pub(crate) struct Home(pub(crate) TestDir);
@@ -116,7 +134,8 @@ fn one_line_starts_a_member_and_a_refusal_changes_nothing() {
     a_server_that_wants_a_token_gets_it_from_a_file(&home);
     assert!(!home.path().join(".local").exists());
 
-    let mut member = home.up(person.path(), &["--yes"]);
+    let ports = OwnPorts::reserve();
+    let mut member = home.up(person.path(), &[&ports.flags()[..], &["--yes"]].concat());
     home.wait_synced(&mut member, &person.head().unwrap());
     home.refused(&[], 1, "AlreadyRunning");
     assert!(member.stop().unwrap().success());
