@@ -72,8 +72,8 @@ struct Options {
     /// Record nothing: play the folder's harmful seeds again, one for each job, while regraft heals
     #[arg(long)]
     live: bool,
-    /// Play these kinds live, instead of recorded seeds
-    #[arg(long, value_enum, value_delimiter = ',', requires = "live")]
+    /// Play only these kinds; with --live, they replace the recorded seeds
+    #[arg(long, value_enum, value_delimiter = ',')]
     kinds: Vec<Kind>,
     /// Let Argo CD deploy the live plays
     #[arg(long, requires = "live")]
@@ -168,7 +168,7 @@ fn play_all(options: &Options, dir: &Path) -> Result<()> {
         jobs >= 2,
         "each deployer needs a job: set --jobs to 2 or more"
     );
-    let quota = Quota::new(&options.folder, options.count)?;
+    let quota = Quota::new(&options.folder, options.count, &options.kinds)?;
     let stage = Stage::start(dir, jobs * (1 + MAX_REPLACEMENTS))?;
     let seeds = AtomicU64::new(options.seed);
     let work = |job: usize| {

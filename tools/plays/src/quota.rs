@@ -18,6 +18,8 @@ const LABELS: [Label; 4] = [
 pub(crate) struct Quota {
     pub(crate) folder: PathBuf,
     count: usize,
+    /// The only kinds to record, without a limit for each. Empty for the usual mix.
+    kinds: Vec<Kind>,
     /// The places of the plays under way.
     claimed: Mutex<Vec<Place>>,
 }
@@ -33,11 +35,12 @@ struct Place {
 pub(crate) struct Claim<'a>(&'a Quota, Place);
 
 impl Quota {
-    pub(crate) fn new(folder: &Path, count: usize) -> Result<Self> {
+    pub(crate) fn new(folder: &Path, count: usize, kinds: &[Kind]) -> Result<Self> {
         std::fs::create_dir_all(folder)?;
         Ok(Self {
             folder: folder.to_owned(),
             count,
+            kinds: kinds.to_vec(),
             claimed: Mutex::default(),
         })
     }
@@ -58,7 +61,7 @@ impl Quota {
         taken.retain(|other| other.group == place.group);
         let wanted = self.wanted(label);
         let of_kind = taken.iter().filter(|other| other.kind == kind).count();
-        if taken.len() >= wanted || of_kind >= (wanted * max_percent(kind)).div_ceil(100) {
+        if taken.len() >= wanted || of_kind >= (wanted * self.max_percent(kind)).div_ceil(100) {
             return None;
         }
         claimed.push(place.clone());
@@ -72,9 +75,27 @@ impl Quota {
 
     /// Whether the recordings and the plays under way fill all places of a deployer.
     pub(crate) fn is_met(&self, beside_argo_cd: bool) -> bool {
+        if !self.kinds.is_empty() {
+            return !(self.kinds.iter()).any(|kind| self.wants(*kind, beside_argo_cd));
+        }
         // Mutations have no limit of their own.
         let is_full = |label: &Label| self.claim(Kind::Mutation, *label, beside_argo_cd).is_none();
         LABELS.iter().all(is_full)
+    }
+
+    /// The most that a kind may have of its label.
+    fn max_percent(&self, kind: Kind) -> usize {
+        if !self.kinds.is_empty() {
+            return 100 * usize::from(self.kinds.contains(&kind));
+        }
+        // These kinds get their label nearly always, and would crowd out the others.
+        match kind {
+            Kind::Migrates => 10,
+            Kind::Harms => 16,
+            Kind::KeepsAddress => 23,
+            Kind::Denies | Kind::SwitchesOff => 33,
+            _ => 100,
+        }
     }
 
     /// For each of the two deployers.
@@ -102,17 +123,6 @@ impl Quota {
     }
 }
 
-/// The most that a kind may have of its label. These kinds get their label nearly always, and would crowd out the others.
-fn max_percent(kind: Kind) -> usize {
-    match kind {
-        Kind::Migrates => 10,
-        Kind::Harms => 16,
-        Kind::KeepsAddress => 23,
-        Kind::Denies | Kind::SwitchesOff => 33,
-        _ => 100,
-    }
-}
-
 impl Drop for Claim<'_> {
     fn drop(&mut self) {
         let mut claimed = locked(&self.0.claimed);
@@ -131,7 +141,7 @@ mod tests {
     #[test]
     fn recordings_and_claims_fill_the_places_of_their_label_and_kind() -> Result<()> {
         let dir = TestDir::new("quota")?;
-        let quota = Quota::new(dir.path(), 120)?;
+        let quota = Quota::new(dir.path(), 120, &[])?;
         let free = |kind, label| {
             let claims: Vec<_> = std::iter::from_fn(|| quota.claim(kind, label, false)).collect();
             claims.len()
@@ -145,6 +155,10 @@ mod tests {
         std::fs::write(dir.path().join("harmful-own-forge-7012.json.xz"), "")?;
         assert_eq!(free(Kind::Migrates, Label::Harmful), 2);
         assert_eq!(free(Kind::Mutation, Label::Harmful), 29);
+
+        let chosen = Quota::new(dir.path(), 4, &[Kind::Harms])?;
+        assert!(chosen.is_met(false) && !chosen.is_met(true));
+        assert!(!chosen.wants(Kind::Mutation, true));
         Ok(())
     }
 }
