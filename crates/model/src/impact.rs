@@ -156,6 +156,21 @@ pub struct Impact {
     /// Whether the proxy counts these failures for the service, and its pods get hardly any request. Since format 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unreached: bool,
+    /// Whether a worker has logged new errors since its work stalled. Since format 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_error_lines: bool,
+    /// How its requests have changed since the onset, if counts show enough of them. Since format 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trend: Option<Trend>,
+}
+
+/// The rates of a service since an onset, as multiples of those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trend {
+    /// That of all requests.
+    pub requests: Ratio,
+    /// That of the successful ones.
+    pub successes: Ratio,
 }
 
 impl Impact {
@@ -185,6 +200,8 @@ impl Impact {
             rejection: None,
             is_denial: false,
             is_unreached: false,
+            has_error_lines: false,
+            trend: None,
         }
     }
 
@@ -354,9 +371,15 @@ impl Traffic {
 pub struct ServiceStatus {
     /// The workload.
     pub workload: ObjectKey,
-    /// The Services of its application that select its pods.
+    /// The Services of its application that select its pods, and all headless ones that do.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub addresses: BTreeSet<String>,
+    /// Those of them that give callers the addresses of the pods themselves; since format 6.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub headless: BTreeSet<String>,
+    /// Whether it has such a Service, and its requests have stopped although its pods are ready; since format 6.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_callers: bool,
     /// The objects in its namespace that its pods name, as `Kind/name`.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub reads: BTreeSet<String>,
@@ -449,6 +472,9 @@ pub struct ObjectChange {
     /// Whether it cuts callers off: the object is gone, has no replicas, or leads to a port that no container has.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cuts_off: bool,
+    /// Whether a workload has lost a named port that its Service still leads to; since format 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drops_port: bool,
     /// Set once its revision is verified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<Verification>,
@@ -493,6 +519,24 @@ impl ObjectChange {
     pub const SLACK: Seconds = Seconds(3);
     /// The default progress deadline of a Deployment.
     const MAX_ROLLOUT: Seconds = Seconds(600);
+    /// The longest time from the end of a rollout to its first failure, while old pods finish their connections.
+    const HANDOVER: Seconds = Seconds(12);
+
+    /// Whether Git alone shows that callers cannot connect any more.
+    #[must_use]
+    pub const fn disconnects(&self) -> bool {
+        self.cuts_off || self.drops_port
+    }
+
+    /// Whether an impact most likely began just after it had taken effect. The middle of a dated onset is its best estimate.
+    #[must_use]
+    pub fn is_just_before(&self, impact: &Impact) -> bool {
+        let both = self.in_effect.zip(impact.not_before);
+        both.is_some_and(|(effect, not_before)| {
+            let onset = Timestamp(not_before.0.midpoint(impact.since.0));
+            (effect.until..=effect.until.plus(Self::HANDOVER)).contains(&onset)
+        })
+    }
 
     /// Whether it may have come before an impact began.
     #[must_use]

@@ -56,19 +56,25 @@ observations! {
         WholeCluster:              Odds(0.08),  "it applies to the whole cluster";
         SpareAddress:              Doubt(0.1),  "callers and routes use another Service of {it}";
         NewConnections:            Doubt(0.8),  "an earlier commit changed {it}, and these pods opened the first connections to it since then";
+        MayKeepAddress:            Doubt(0.3),  "callers reach {it} through a headless Service, so they may still use the address of an old pod";
+        KeepsAddress:              Odds(0.005), "no request reaches the new pods of {it}, whose Service is headless: restart its callers, which probably still use the address of an old pod";
         OnlyChange:                Odds(6.0),   "it is the only change in the cluster within an hour";
         ProxyRefuses:              Odds(3.0),   "the proxy itself rejects the requests";
         DropsHost:                 Odds(2.0),   "it removed the host {it}, which no other route serves, and all requests stopped";
+        BreaksRoute:               Odds(1.0),   "a route still leads to the Service that it cut off";
         CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
         CalleeFailsLater:          Odds(0.3),   "it worked until the calls to {it} began to fail";
     }
     "Failing requests: time" {
         Coincides:                 Odds(4.0),   "the failures began as it took effect";
+        JustAfter:                 Odds(1.5),   "the failures began within seconds after it took effect";
         Soon:                      Odds(1.0),   "the failures began {it} after it";
         InMetricsGap:              Odds(1.0),   "it was still unverified when the failures began, during a gap in the metrics";
         DuringRepair:              Odds(1.0),   "it was deployed while regraft repaired {it}, and the failures have outlasted that repair";
         Late:                      Odds(0.42),  "the failures did not begin until {it} after it";
         ServedWell:                Doubt(0.12), "requests succeeded for {it} after it took effect";
+        HiddenByCache:             Odds(1.0),   "the failing requests did not reach {origin} before, so a cache in {it} has hidden the fault";
+        CalleeServedWell:          Odds(0.4),   "no metric or log shows failed calls to the service that it changed";
         BeforeNewPods:             Doubt(0.03), "the failures began before its first pod was ready";
         DuringRestart:             Doubt(0.8),  "it was deployed while a restart was making requests fail";
         SeenLate:                  Doubt(0.1),  "regraft first saw it deployed {it} after the failures began";
@@ -90,6 +96,7 @@ observations! {
         FailsWithout:              Odds(0.004), "{origin} also fails in {it}, which does not have the change";
         FailsUnchanged:            Odds(0.004), "{origin} also fails in {it}, which had no such change";
         BadVersion:                Odds(4.0),   "its version has failed before, and the revert helped";
+        PassedOver:                Odds(0.1),   "regraft has paged for this outage already, and found no commit to blame then";
         RevertFailed:              Odds(0.42),  "its last revert did not help";
     }
     "Reasons to require approval" {

@@ -44,6 +44,32 @@ const RATE_LIMITS: [&str; 3] = [
     "nginx.ingress.kubernetes.io/limit-connections",
 ];
 
+/// The beginnings of words with which a commit's message announces that a route goes.
+const REMOVAL_WORDS: [&str; 22] = [
+    "block",
+    "clos",
+    "decommission",
+    "delet",
+    "deprecat",
+    "disabl",
+    "down",
+    "drop",
+    "expos",
+    "hide",
+    "internal",
+    "maintenance",
+    "offline",
+    "privat",
+    "public",
+    "remov",
+    "retir",
+    "shut",
+    "stop",
+    "sunset",
+    "unexpos",
+    "unpublish",
+];
+
 /// For how long the author of a commit expects its effect, if the message has the mark. Any line after the subject counts, because
 /// a squash leaves trailers in the middle.
 #[must_use]
@@ -95,13 +121,17 @@ pub(crate) fn objection(
 fn lasting_switch_off(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     let tip = manifests(case.application, &case.history.tip);
     states.suspects().into_iter().find_map(|index| {
-        let commit = states.after[index].commit?.revision.short();
+        let suspect = states.after[index].commit?;
+        let commit = suspect.revision.short();
         let [before, after] = [states.before(index), &states.after[index]]
             .map(|state| manifests(case.application, state.files));
         let own = touched_objects(&after, &before);
         let lasting = touched_objects(&tip, &before);
-        let mut switched = own.keys().filter(|key| switch_off(&own, key).is_some());
-        let effect = switched.find_map(|key| switch_off(&lasting, key))?;
+        let effect = |changes: &Changes, key: &ObjectKey| {
+            switch_off(changes, key).or_else(|| announced_removal(suspect, changes, key))
+        };
+        let mut switched = own.keys().filter(|key| effect(&own, key).is_some());
+        let effect = switched.find_map(|key| effect(&lasting, key))?;
         Some(format!("commit {commit} {effect}, which looks intended"))
     })
 }
@@ -124,6 +154,15 @@ fn switch_off(revert: &Changes, key: &ObjectKey) -> Option<String> {
     switches
         .any(|(field, value)| becomes(field, value))
         .then(|| format!("suspends {key}"))
+}
+
+/// A route can get lost by mistake, so its removal looks intended only if the commit's message speaks of one.
+fn announced_removal(commit: &Commit, revert: &Changes, key: &ObjectKey) -> Option<String> {
+    let is_removed = key.is_route() && matches!(revert.get(key)?, (None, Some(_)));
+    let message = commit.message.to_lowercase();
+    let mut words = message.split(|c: char| !c.is_alphabetic());
+    let is_announced = words.any(|word| REMOVAL_WORDS.iter().any(|stem| word.starts_with(stem)));
+    (is_removed && is_announced).then(|| format!("removes {key}"))
 }
 
 /// Whether a field has a value. Annotations and quantities write numbers as text.

@@ -82,7 +82,7 @@ pub enum Feature {
     Users,
     /// Members report the abilities that they lack.
     Abilities,
-    /// Impacts say whether requests are denied, and incidents wait for a commit that is marked as intended.
+    /// Statuses say whether a failure looks like a mistake, such as a dropped port, or like a denial, and incidents wait for a commit that is marked as intended.
     Intent,
 }
 

@@ -9,11 +9,12 @@ use crate::machine::Halt;
 use crate::table::prefix;
 use crate::transaction::Transaction;
 use crate::view::View;
-use regraft_model::finding::TargetStatus;
 use regraft_model::sight::{BlindSpot, EvidenceSource, SourceFault};
 use regraft_model::text::counted;
+use regraft_model::waiting::intended_until;
 use regraft_model::{
-    ApplicationName, Mode, ObjectKey, RepositoryName, Seconds, TargetKey, Timestamp,
+    ApplicationName, ClusterName, Incident, Mode, ObjectKey, RepositoryName, Seconds, TargetKey,
+    Timestamp,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +75,7 @@ impl View {
     /// The sources that give no evidence, each once for its cluster or repository.
     #[must_use]
     pub fn lost_sources(&self) -> Vec<LostSource<'_>> {
-        let mut lost = BTreeMap::new();
+        let (mut lost, explained) = (BTreeMap::new(), self.explained_losses());
         for (key, status) in &self.statuses {
             for spot in &status.blind_spots {
                 let Some(application) = self.application(&key.application) else {
@@ -93,7 +94,7 @@ impl View {
                 }
                 source.targets.push(key);
                 let may_page = application.mode != Mode::Observe
-                    && !self.is_part_of_paged_outage(status, spot);
+                    && !self.is_part_of_known_outage(key, spot, &explained);
                 source.may_page |= may_page;
                 source.hides_release |= may_page
                     && spot.source != EvidenceSource::Git
@@ -104,31 +105,60 @@ impl View {
         lost.into_values().collect()
     }
 
-    /// Whether only workloads have lost their metrics for which an open incident has paged. A broken program often stops
-    /// exporting them. If they stay lost after the incident, that is news.
-    fn is_part_of_paged_outage(&self, status: &TargetStatus, spot: &BlindSpot) -> bool {
+    /// The open incidents in a cluster that need no further page: they have paged, or an author has marked their failure as intended.
+    fn known_incidents(&self, cluster: &ClusterName) -> impl Iterator<Item = &Incident> + Clone {
+        self.incidents.values().filter(move |it| {
+            it.is_open()
+                && it.targets.contains_key(cluster)
+                && (it.has_paged_since(it.opened_at) || intended_until(it).is_some())
+        })
+    }
+
+    /// Whether only workloads have lost their metrics that fail in such an incident. A broken program often stops exporting them.
+    /// If they stay lost after the incident, that is news.
+    fn hides_only_known_failures(&self, cluster: &ClusterName, spot: &BlindSpot) -> bool {
+        let is_failing = |workload: &ObjectKey| {
+            let mut findings = self
+                .known_incidents(cluster)
+                .flat_map(|it| &it.targets[cluster]);
+            findings.any(|it| it.symptom.workload == *workload || it.outage_has(workload))
+        };
+        spot.workloads.iter().all(is_failing)
+    }
+
+    /// The clusters in which workloads have lost their metrics, each with whether known failures explain all of that.
+    fn explained_losses(&self) -> BTreeMap<&ClusterName, bool> {
+        let mut clusters = BTreeMap::new();
+        for (key, status) in &self.statuses {
+            let spots = status.blind_spots.iter();
+            for spot in
+                spots.filter(|it| it.source == EvidenceSource::Metrics && !it.workloads.is_empty())
+            {
+                *clusters.entry(&key.cluster).or_insert(true) &=
+                    self.hides_only_known_failures(&key.cluster, spot);
+            }
+        }
+        clusters
+    }
+
+    /// Whether a blind spot is only an effect of an outage that people know of.
+    fn is_part_of_known_outage(
+        &self,
+        key: &TargetKey,
+        spot: &BlindSpot,
+        explained: &BTreeMap<&ClusterName, bool>,
+    ) -> bool {
         if spot.source != EvidenceSource::Metrics {
             return false;
         }
-        let incidents = self.incidents.values();
-        let paged = incidents.filter(|it| it.is_open() && it.has_paged_since(it.opened_at));
-        let findings = paged
-            .clone()
-            .filter_map(|incident| incident.targets.get(&status.key.cluster));
-        let is_failing = |workload: &ObjectKey| {
-            let mut findings = findings.clone().flatten();
-            findings.any(|it| it.failing() == workload || it.symptom.workload == *workload)
-        };
-        if spot.workloads.is_empty() {
-            // A proxy has no metrics of its own, and takes those of the services behind it along.
-            let mut own = paged
-                .clone()
-                .filter(|it| it.application == status.key.application);
-            spot.fault == SourceFault::Empty
-                && own.any(|it| it.targets.contains_key(&status.key.cluster))
-        } else {
-            spot.workloads.iter().all(is_failing)
+        if !spot.workloads.is_empty() {
+            return self.hides_only_known_failures(&key.cluster, spot);
         }
+        // A proxy or a database has no metrics of its own, and depends on those of the services next to it.
+        let mut known = self.known_incidents(&key.cluster);
+        spot.fault == SourceFault::Empty
+            && (explained.get(&key.cluster) == Some(&true)
+                || known.any(|it| it.application == key.application))
     }
 
     /// Whether an operator has retired the source of a blind spot for an application.

@@ -10,15 +10,18 @@ fn expect_right(names: &[&str]) -> Result<()> {
     expect_right_by(replay, names)
 }
 
-fn expect_right_by(
-    play: fn(Recording, &Builds, Seconds) -> Result<Outcome>,
-    names: &[&str],
-) -> Result<()> {
+type Play = fn(Recording, &Builds, Seconds) -> Result<Outcome>;
+
+fn play_one(play: Play, name: &str, builds: &Builds) -> Result<Outcome> {
     let folder = regraft_testbed::checkout().join("tests/stacks/recordings");
+    let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
+    play(recording, builds, Policy::default().confirm_for)
+}
+
+fn expect_right_by(play: Play, names: &[&str]) -> Result<()> {
     let builds = Builds::default();
     for name in names {
-        let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
-        let outcome = play(recording, &builds, Policy::default().confirm_for)?;
+        let outcome = play_one(play, name, &builds)?;
         ensure!(outcome.is_right(), "{outcome:#}");
     }
     Ok(())
@@ -66,6 +69,29 @@ fn a_workload_that_argo_cd_prunes_is_restored_and_a_good_release_before_a_bad_on
 fn a_good_release_is_not_pushed_back_for_a_commit_beside_it_or_an_accident_after_its_restart()
 -> Result<()> {
     expect_right(&["harmful-argocd-library-4105", "outside-argocd-alerts-5040"])
+}
+
+#[test]
+fn a_lost_port_a_broken_worker_and_a_fault_behind_a_cache_need_no_person() -> Result<()> {
+    for name in [
+        "harmful-argocd-images-3032",
+        "harmful-own-jobs-5056",
+        "harmful-own-tracking-7309",
+    ] {
+        let outcome = play_one(replay, name, &Builds::default())?.to_string();
+        ensure!(outcome.contains("pushes the revert after"), "{outcome}");
+    }
+    Ok(())
+}
+
+#[test]
+fn a_release_stays_if_its_caller_keeps_the_old_address() -> Result<()> {
+    expect_right(&["outside-own-images-7302"])
+}
+
+#[test]
+fn the_metrics_that_a_known_outage_takes_along_page_nobody() -> Result<()> {
+    expect_right(&["harmful-argocd-forge-6110", "meant-argocd-alerts-7005"])
 }
 
 #[test]

@@ -65,6 +65,28 @@ impl Census {
         self.service(namespace, name).is_some()
     }
 
+    /// The names of the headless Services that select the pods of a workload.
+    pub fn headless_services<'a>(
+        &'a self,
+        workload: &Object,
+    ) -> impl Iterator<Item = &'a String> + use<'a> {
+        let labels = workload.pod_template()["metadata"]["labels"].as_object();
+        let labels = labels.into_iter().flatten();
+        let labels =
+            Vec::from_iter(labels.filter_map(|(key, value)| Some(label(key, value.as_str()?))));
+        let all = self
+            .services
+            .get(workload.namespace())
+            .into_iter()
+            .flatten();
+        all.filter(move |(_, service)| {
+            service.address == "None"
+                && !service.selector.is_empty()
+                && service.selector.iter().all(|it| labels.contains(it))
+        })
+        .map(|(name, _)| name)
+    }
+
     /// The namespace and name of the Service with this cluster IP.
     pub(crate) fn service_at(&self, address: &str) -> Option<&(String, String)> {
         self.addresses.get(address)

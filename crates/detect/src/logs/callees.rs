@@ -1,6 +1,7 @@
 //! The Services, and the hosts outside the cluster, that a failing workload's error lines name.
 
 use super::history::Errors;
+use super::line::Severity;
 use crate::clues::{checksum_name, crashes, is_in_name, known_callees, unreachable_host};
 use crate::container::ContainerStatus;
 use crate::{Census, WorkloadView};
@@ -72,6 +73,18 @@ pub fn failing_hosts(
         is_name.then(|| (checksum_name(&host), first))
     });
     named.collect()
+}
+
+/// Whether a workload logs errors that began at `since` or later. Warnings do not count.
+#[must_use]
+pub fn has_new_errors(
+    view: &WorkloadView<'_>,
+    census: &Census,
+    since: Timestamp,
+    now: Timestamp,
+) -> bool {
+    let mut all = new_errors(view, census, since, now).into_iter();
+    all.any(|errors| errors.severity == Severity::Error)
 }
 
 fn mentions(object: &Object, host: &str) -> bool {

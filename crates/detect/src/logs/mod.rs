@@ -21,7 +21,7 @@ mod tail;
 mod tests;
 mod usual;
 
-pub use callees::{failing_callees, failing_hosts};
+pub use callees::{failing_callees, failing_hosts, has_new_errors};
 pub use new_errors::{NewErrors, START_UP, Verdict, compare_past, compare_versions};
 pub use sample::{LogPart, LogRead, Sample};
 pub use tail::Tail;
@@ -32,6 +32,8 @@ pub(crate) use tail::LastWords;
 
 use crate::WorkloadView;
 use crate::clues::Scene;
+use crate::container::time;
+use crate::view::{condition, is_ready};
 use history::{ContainerLog, Errors};
 use regraft_model::impact::ObjectChange;
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
@@ -162,20 +164,41 @@ impl Logs {
         self.migrations.get(workload).copied()
     }
 
-    /// The first line of the steady errors that began within a period.
+    /// When the steady errors that began within a period first met requests. A new pod may log them before it is ready.
     #[must_use]
     pub fn first_error(
         &self,
-        workload: &ObjectKey,
+        view: &WorkloadView<'_>,
         period: RangeInclusive<Timestamp>,
     ) -> Option<Timestamp> {
-        let logs = self.workloads.get(workload)?.containers.values();
+        let ready_at = |uid: &str| {
+            let pod = view.pods.iter().find(|pod| pod.uid() == uid)?;
+            let ready = condition(pod, "Ready").filter(|_| is_ready(pod))?;
+            time(&ready["lastTransitionTime"])
+        };
+        let firsts = self.first_errors(&view.workload.key(), period.clone());
+        let served = firsts.map(|(uid, at)| at.max(ready_at(uid).unwrap_or(at)));
+        served.filter(|at| period.contains(at)).min()
+    }
+
+    /// The first line of each steady error that began within a period, with the UID of its pod.
+    fn first_errors(
+        &self,
+        workload: &ObjectKey,
+        period: RangeInclusive<Timestamp>,
+    ) -> impl Iterator<Item = (&str, Timestamp)> + use<'_> {
+        let logs = self.workloads.get(workload).into_iter();
         let streaks = logs
-            .flat_map(|log| log.templates.values())
-            .map(Errors::newest);
-        let steady =
-            streaks.filter(|streak| streak.lines >= STEADY_LINES && period.contains(&streak.from));
-        steady.map(|streak| streak.from).min()
+            .flat_map(|known| &known.containers)
+            .flat_map(|((uid, _), log)| {
+                let all = log.templates.values();
+                all.map(move |errors| (uid.as_str(), errors.newest()))
+            });
+        streaks
+            .filter(move |(_, streak)| {
+                streak.lines >= STEADY_LINES && period.contains(&streak.from)
+            })
+            .map(|(uid, streak)| (uid, streak.from))
     }
 
     /// Records a tail. `templates` has one for each of its error lines.

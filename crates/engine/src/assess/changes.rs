@@ -11,7 +11,7 @@ use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::impact::{InEffect, MOUNT_DELAY, ObjectChange, Traffic, Verification};
 use regraft_model::{Object, ObjectKey, Revision, Seconds, Timestamp, TreeId};
 use regraft_remedy::identity;
-use regraft_render::unmatched_ports;
+use regraft_render::{selects, unmatched_ports};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -22,7 +22,15 @@ type Digests = BTreeMap<ObjectKey, String>;
 
 /// The digests of the files that the state knows as applied, and of newer ones whose report is on its way.
 #[derive(Debug, Default)]
-pub(super) struct LastApplied(Vec<(TreeId, Arc<Digests>)>);
+pub(super) struct LastApplied(Vec<AppliedFiles>);
+
+#[derive(Clone, Debug)]
+struct AppliedFiles {
+    tree: TreeId,
+    digests: Arc<Digests>,
+    /// The workloads that lack a named port which their Service leads to.
+    portless: Vec<ObjectKey>,
+}
 
 impl LastApplied {
     /// Updates the changes of a status that has just applied other files. Returns all objects that differ.
@@ -44,15 +52,25 @@ impl LastApplied {
         let is_first_reading = status.deployer.is_some()
             && (status.verified.is_none() || is_read(before) != is_read(status));
         let is_new = !is_first_reading && reported.is_some_and(|tree| *tree != applied.tree);
-        self.0.retain(|(tree, _)| is_new && Some(tree) == reported);
-        let known = self.0.first().map(|(_, digests)| Arc::clone(digests));
+        let same = self.0.iter().find(|files| files.tree == applied.tree);
+        let portless = same.map_or_else(
+            || portless_workloads(&rendered.objects),
+            |files| files.portless.clone(),
+        );
         self.0
-            .push((applied.tree.clone(), Arc::clone(&rendered.digests)));
+            .retain(|files| is_new && Some(&files.tree) == reported);
+        let known = self.0.first().cloned();
+        self.0.push(AppliedFiles {
+            tree: applied.tree.clone(),
+            digests: Arc::clone(&rendered.digests),
+            portless: portless.clone(),
+        });
         self.0.shrink_to_fit();
         if !is_new {
             return BTreeSet::new();
         }
-        let old = known.unwrap_or_else(|| Arc::new(verified_digests(status, rendered)));
+        let (old, was_portless) = known.map(|files| (files.digests, files.portless)).unzip();
+        let old = old.unwrap_or_else(|| Arc::new(verified_digests(status, rendered)));
         let changed_by = target
             .base()
             .and_then(|base| base.files.changed_by.as_ref());
@@ -66,6 +84,11 @@ impl LastApplied {
             change.cuts_off = (change.cuts_off
                 || (super::is_service(key) && has_wrong_port(&rendered.objects, key)))
                 && (!key.is_route() || target.state.supports(Feature::Onsets));
+            change.drops_port = target.state.supports(Feature::Intent)
+                && portless.contains(key)
+                && was_portless
+                    .as_ref()
+                    .is_some_and(|keys| !keys.contains(key));
             !is_own_repair(target, rendered, key) && !is_veto(target, before, rendered, key)
         };
         record(
@@ -102,6 +125,7 @@ pub(super) fn record(
                 revision: revision.clone(),
                 at,
                 cuts_off: cuts_off(key, to),
+                drops_port: false,
                 verification: None,
                 in_effect: None,
                 previous: None,
@@ -298,6 +322,21 @@ pub(super) fn has_wrong_port(objects: &[Object], service: &ObjectKey) -> bool {
     let objects = Vec::from_iter(objects);
     let service = objects.iter().find(|object| object.key() == *service);
     service.is_some_and(|service| !unmatched_ports(service, &objects).is_empty())
+}
+
+/// The workloads that lack a named port which a Service of theirs leads to. A container may listen on an undeclared number.
+fn portless_workloads(objects: &[Object]) -> Vec<ObjectKey> {
+    let services = objects.iter().filter(|it| super::is_service(&it.key()));
+    let workloads = objects
+        .iter()
+        .filter(|it| it.workload_kind().is_long_running());
+    let workloads = Vec::from_iter(workloads);
+    let broken = services.filter(|service| {
+        let unmatched = unmatched_ports(service, &workloads);
+        unmatched.iter().any(|port| port.is_string())
+    });
+    let selected = broken.flat_map(|service| workloads.iter().filter(|it| selects(service, it)));
+    selected.map(|workload| workload.key()).collect()
 }
 
 /// Keeps the newest changes. Of one commit's, those of workloads and Services stay longest.

@@ -7,7 +7,9 @@ use crate::cache::clue_scene;
 use crate::logs::is_worker;
 use crate::{Feature, Target};
 use regraft_detect::clues::Suspect;
-use regraft_detect::logs::{Activity, NewErrors, Verdict, compare_versions, failing_callees};
+use regraft_detect::logs::{
+    Activity, NewErrors, Verdict, compare_versions, failing_callees, has_new_errors,
+};
 use regraft_model::impact::{
     Contrast, Impact, ImpactKind, ImpactStage, ObjectChange, ServiceStatus,
 };
@@ -69,11 +71,21 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
         .as_mut()
         .filter(|impact| impact.kind == ImpactKind::Errors)
         && let Some(not_before) = impact.not_before
-        && let Some(first) = census
-            .logs
-            .first_error(&service.workload, not_before..=impact.since)
+        && let Some(first) = census.logs.first_error(&view, not_before..=impact.since)
     {
         impact.since = first;
+    }
+    if let Some(impact) = &mut service.impact
+        && let (ImpactKind::StalledWork, Some(not_before)) = (impact.kind, impact.not_before)
+        && target.state.supports(Feature::Intent)
+    {
+        // A worker that has refused its first jobs may fall silent afterwards.
+        let known = target
+            .reported()
+            .and_then(|status| status.traffic.service(&service.workload));
+        let known = known.and_then(|known| known.impact.as_ref());
+        impact.has_error_lines = known.is_some_and(|known| known.has_error_lines)
+            || has_new_errors(&view, census, not_before, target.now);
     }
     let since = fails_since(target, service).map(|since| errors_since(target, since));
     for callee in failing_callees(&view, census, &service.calls, since, target.now) {

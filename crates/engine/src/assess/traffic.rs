@@ -157,6 +157,7 @@ pub(super) fn is_equivalent(before: &ServiceStatus, now: &ServiceStatus) -> bool
     {
         (now.size, now.peak) = (before.size, before.peak);
         now.evidence.clone_from(&before.evidence);
+        now.trend = now.trend.and(before.trend).or(now.trend);
     }
     like_before == *before
 }
@@ -171,6 +172,7 @@ fn structure_of(known: &ServiceStatus) -> ServiceStatus {
     ServiceStatus {
         workload: known.workload.clone(),
         addresses: known.addresses.clone(),
+        headless: known.headless.clone(),
         reads: known.reads.clone(),
         calls: known.calls.clone(),
         migrated_at: known.migrated_at,
@@ -193,7 +195,7 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
         return;
     };
     if !target.state.supports(crate::Feature::Intent) {
-        impact.rejection = None;
+        (impact.rejection, impact.trend) = (None, None);
         // Older members know only this reason to propose the revert.
         impact.is_uncertain |=
             std::mem::take(&mut impact.is_denial) | std::mem::take(&mut impact.is_unreached);
@@ -249,6 +251,14 @@ fn describe(
             .is_some_and(|live| selects(live, workload))
     });
     service.addresses.extend(own.map(ObjectKey::qualified_name));
+    if target.state.supports(crate::Feature::OldPods) {
+        // Such a Service may belong to the application of a caller.
+        let names = observed.census.headless_services(workload);
+        service.headless = names
+            .map(|name| format!("{}/{name}", workload.namespace()))
+            .collect();
+        service.addresses.extend(service.headless.iter().cloned());
+    }
     let reads = references(workload).into_iter();
     service.reads = reads.map(|(kind, name)| format!("{kind}/{name}")).collect();
     let view = observed.view_of(workload);

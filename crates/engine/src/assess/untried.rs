@@ -217,6 +217,7 @@ fn begin_first_run(status: &mut TargetStatus, key: &ObjectKey, untried: &Untried
             revision: untried.revision.clone(),
             at: untried.since,
             cuts_off: false,
+            drops_port: false,
             verification: None,
             in_effect: None,
             previous: None,

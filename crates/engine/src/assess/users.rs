@@ -11,6 +11,11 @@ use regraft_model::{ObjectKey, Seconds, Timestamp};
 
 /// A service is idle if users have sent it too few requests for a verdict in this time.
 const IDLE_FOR: Seconds = Seconds(600);
+/// It has lost its callers if it got hardly any of those requests in this last time.
+const LOST_FOR: Seconds = Seconds(60);
+const HARDLY_ANY: f64 = 0.01;
+/// New pods are found and scraped within this time.
+const FIRST_SCRAPE: Seconds = Seconds(90);
 
 /// The answers to users from `since` up to the target's time, and the successful ones. Counts cover all of that, and rates its
 /// last minutes.
@@ -42,6 +47,19 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
         && service.watched.contains(&ImpactKind::Errors)
         && answers(target, &service.workload, since)
             .is_some_and(|(all, _)| all < Figures::MIN_REQUESTS as f64);
+    service.has_lost_callers =
+        !service.headless.is_empty() && have_requests_stopped(target, &service.workload);
+}
+
+fn have_requests_stopped(target: Target<'_>, key: &ObjectKey) -> bool {
+    // Pods that have had no request may have no counter either.
+    let [earlier, lately] = [IDLE_FOR, LOST_FOR].map(|span| {
+        let since = Timestamp(target.now.0 - span.as_millis());
+        counted(target, key, since).map_or(0.0, |(all, _)| all)
+    });
+    earlier >= Figures::MIN_REQUESTS as f64
+        && lately < HARDLY_ANY * earlier
+        && all_ready_at(target, key).is_some_and(|at| target.now >= at.plus(FIRST_SCRAPE))
 }
 
 /// Whether the request metrics of a target's cluster also count the requests of another one. Traces name no namespace, so only

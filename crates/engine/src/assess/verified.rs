@@ -9,7 +9,7 @@ use crate::{Feature, Target, planted};
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
 use regraft_model::impact::{ImpactKind, MOUNT_DELAY, VerifiedBy};
 use regraft_model::sight::Sight;
-use regraft_model::{Policy, Seconds, Timestamp, TreeId};
+use regraft_model::{Phase, Policy, Seconds, Timestamp, TreeId};
 use std::collections::BTreeMap;
 
 /// A revision that an outage keeps from being verified is checked again after this.
@@ -61,7 +61,10 @@ pub(super) fn verify_revision(
     if target.now < until {
         return Some(until);
     }
-    if is_in_doubt(target, status) || super::checks::await_pass(target, status, seen_since) {
+    if is_in_doubt(target, status)
+        || is_up_for_revert(target, &applied)
+        || super::checks::await_pass(target, status, seen_since)
+    {
         return Some(target.now.plus(RECHECK_AFTER));
     }
     if let Some(until) = super::missed::hold(target, status) {
@@ -212,6 +215,17 @@ fn is_in_doubt(target: Target<'_>, status: &TargetStatus) -> bool {
                 outage.casts_doubt_on(&key.application) || outage.is_unexplained_after(change)
             })
         })
+}
+
+/// Whether a revert of these files waits for a person. The evidence for it may have faded, which clears nothing.
+fn is_up_for_revert(target: Target<'_>, applied: &AppliedInputs) -> bool {
+    target.open_incidents().any(|incident| {
+        let mut blames = incident.outages();
+        incident.phase == Phase::Proposed
+            && incident.suspect_tree == applied.tree
+            && blames
+                .any(|(cluster, blame)| *cluster == target.key.cluster && !blame.objects.is_empty())
+    })
 }
 
 /// Keeps the verified inputs of workloads before newer ones replace them.

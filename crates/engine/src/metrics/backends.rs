@@ -249,6 +249,7 @@ mod tests {
             revision: "new".into(),
             at: Default::default(),
             cuts_off: false,
+            drops_port: false,
             verification: None,
             in_effect: None,
             previous: None,

@@ -181,6 +181,28 @@ impl Outage {
                 change.object
             ));
         }
+        // The revert of an object takes its earlier changes back too, unless it returns to a release between them.
+        let is_undone_too = |change: &&ObjectChange| {
+            let mut own = prime.changes.iter();
+            is_other_commit(change)
+                && change.verification.is_none()
+                && prime
+                    .restores
+                    .as_ref()
+                    .is_none_or(|kept| kept.at < change.at)
+                && own.any(|own| own.object == change.object && change.at < own.at)
+        };
+        if self.onset().has_dated_errors()
+            && other.application == prime.application
+            && !prime.change.cuts_off
+            && let Some(change) = other.changes.iter().find(is_undone_too)
+        {
+            return Some(format!(
+                "commit {} ({})",
+                change.revision.short(),
+                change.object
+            ));
+        }
         let is_as_likely = prime.is_close_to(other)
             && !prime.shares_revert_with(other)
             && !other.odds.has(Verified)
@@ -199,24 +221,25 @@ impl Outage {
         // A check goes on calling a service that nobody uses any more.
         let is_switched_off = impact.kind == ImpactKind::FailedChecks
             && change.object == self.origin.workload.scale();
+        // Users who keep asking for a service that still runs have not been moved away from it.
+        let is_unused_route = change.object.is_route() && !impact.has_dated_errors();
         let is_removal = change.cuts_off
-            && (change.object.is_route()
-                || change.object == self.origin.workload
-                || is_switched_off);
+            && (is_unused_route || change.object == self.origin.workload || is_switched_off);
         let is_only_slow = self
             .failing()
             .all(|failing| failing.impact.kind == ImpactKind::Latency);
         let is_silent_callee = odds.has(AtCallee) || odds.has(AtDependency);
         // Clients do not all move to a new host in the second in which the old one ends.
-        let strands_users = odds.has(DropsHost) && odds.has(Coincides);
+        let strands_users = (odds.has(DropsHost) && odds.has(Coincides)) || odds.has(BreaksRoute);
+        // A worker that somebody has paused logs no errors.
+        let is_worker_broken = self.failing().any(|it| it.impact.has_error_lines);
         // A version that has seen no request cannot have failed one. Its settings may have moved its port.
         let is_never_reached = (odds.has(AtStarvedCallee)
             || (odds.has(AtOrigin) && (impact.is_unrouted || impact.is_unreached)))
             && !self.unhealthy.contains(&change.object)
-            && suspect
-                .changes
-                .iter()
-                .all(|change| change.object.workload_kind().is_long_running() && !change.cuts_off);
+            && suspect.changes.iter().all(|change| {
+                change.object.workload_kind().is_long_running() && !change.disconnects()
+            });
         let doubts = [
             (NeverReached, is_never_reached),
             (
@@ -228,7 +251,10 @@ impl Outage {
                 MayMoveTraffic,
                 impact.kind == ImpactKind::LostTraffic && !strands_users,
             ),
-            (MayPauseWork, impact.kind == ImpactKind::StalledWork),
+            (
+                MayPauseWork,
+                impact.kind == ImpactKind::StalledWork && !is_worker_broken,
+            ),
             (MayRetire, is_removal && self.victims.is_empty()),
             (MayBeHarmless, impact.is_uncertain),
             (NoRequestFails, change.cuts_off && is_only_slow),
@@ -242,7 +268,7 @@ impl Outage {
 
 impl RankedChange {
     fn is_close_to(&self, other: &Self) -> bool {
-        let is_at_onset = other.odds.has(Coincides) || other.odds.has(DuringRestart);
+        let is_at_onset = other.odds.is_at_onset() || other.odds.has(DuringRestart);
         let share = if is_at_onset { CLOSE_AT_ONSET } else { CLOSE };
         other.odds.value() > self.odds.value().times(share)
     }

@@ -132,7 +132,7 @@ impl<'a> Graph<'a> {
             .statuses
             .iter()
             .flat_map(|status| status.traffic.unverified());
-        let cut = changes.filter(|change| change.cuts_off && !change.object.is_route());
+        let cut = changes.filter(|change| change.disconnects() && !change.object.is_route());
         graph.cut = cut
             .flat_map(|change| graph.resolve(&change.object.qualified_name()))
             .collect();
@@ -259,7 +259,8 @@ impl<'a> Graph<'a> {
         self.routed().chain(calls)
     }
 
-    fn routed(&self) -> impl Iterator<Item = &'a String> {
+    /// The Services that a route names.
+    pub(super) fn routed(&self) -> impl Iterator<Item = &'a String> {
         let routes = self
             .statuses
             .iter()
@@ -410,7 +411,13 @@ impl<'a> Graph<'a> {
                             || Some(deeper.since) < caller.not_before);
                     let coincides =
                         began_by(caller, deeper) && !is_past && !is_weaker && !is_effect;
-                    !deeper.is_shared && (coincides || blamed.contains(&callee))
+                    // Its counts hold only the errors of an earlier restart, and have stood still since.
+                    let is_stale = caller.has_dated_errors()
+                        && deeper.has_dated_errors()
+                        && caller.stage == ImpactStage::Confirmed
+                        && deeper.stage != ImpactStage::Confirmed
+                        && caller.not_before > Some(deeper.since.plus(Impact::RESTART));
+                    !deeper.is_shared && !is_stale && (coincides || blamed.contains(&callee))
                 });
                 if explains && found.insert(callee.clone()) {
                     open.push(callee);

@@ -234,6 +234,7 @@ impl Outage {
                 .any(|finding| finding.change == Change::Changed && finding.outside.is_empty()),
             None => {
                 findings.next().is_some()
+                    || self.has_lasted_since_page_of(incident)
                     || self.strained_by(incident).any(|key| self.is_at_root(key))
             }
         }

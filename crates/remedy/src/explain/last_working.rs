@@ -36,7 +36,8 @@ pub(super) fn before_impact(
     let release = before(status, change, |earlier, effect| {
         Some(effect.until) < onset.not_before && !earlier.coincides_with(onset)
     });
-    release.filter(|_| onset.has_dated_errors() && change.coincides_with(onset))
+    let is_at_onset = change.coincides_with(onset) || change.is_just_before(onset);
+    release.filter(|_| onset.has_dated_errors() && is_at_onset)
 }
 
 /// The earlier releases must have been ready for longer than the newest one took to fail. Otherwise they may have the

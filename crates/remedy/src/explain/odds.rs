@@ -46,6 +46,19 @@ impl Odds {
             .any(|(observation, _)| *observation == wanted)
     }
 
+    /// Whether the failures began as the change took effect, or just after.
+    pub(super) fn is_at_onset(&self) -> bool {
+        self.has(Observation::Coincides) || self.has(Observation::JustAfter)
+    }
+
+    /// Whether the change is to a service below the origin, and nothing shows that calls to that service fail.
+    pub(super) fn is_at_silent_callee(&self) -> bool {
+        use Observation::{AtCallee, AtDependency, AtStarvedCallee};
+        [AtCallee, AtDependency, AtStarvedCallee]
+            .into_iter()
+            .any(|place| self.has(place))
+    }
+
     pub(super) fn value(&self) -> Ratio {
         self.rows()
             .map(|(factor, ..)| factor)

@@ -10,7 +10,7 @@ use crate::case::Case;
 use crate::disposition::Owner;
 use crate::reasons::{Pending, WaitReason};
 use regraft_model::diagnosis::Hypothesis;
-use regraft_model::finding::TargetStatus;
+use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{can_page, is_silenced};
 use regraft_model::{
@@ -93,9 +93,22 @@ pub(super) fn owner_of_outage_behind(case: &Case<'_>) -> Option<Owner> {
             Some(other) if other.phase != Phase::Open || outage.prime_suspect().is_some() => {
                 Some(owned_by(case, other))
             }
-            _ => suspects_incident(case, outage),
+            _ => suspects_incident(case, outage).or_else(|| earlier_page(case, outage)),
         }
     })
+}
+
+/// The page for the same workloads in the same outage. Pods that hang first, and crash later, are one fault.
+fn earlier_page(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
+    let cluster = &outage.cluster;
+    let paged = case.incidents.iter().find(|other| {
+        let is_named = |key| subjects_in(other, cluster).any(|named| named == key);
+        is_heard(case, &other.application)
+            && !other.is_retried()
+            && outage.has_lasted_since_page_of(other)
+            && subjects_in(case.incident, cluster).all(is_named)
+    })?;
+    Some(Owner::AlreadyPaged(paged.id.clone()))
 }
 
 /// The time that an incident's pods get after another incident has verified the repair of their outage.
@@ -141,6 +154,22 @@ fn is_left_to_other(case: &Case<'_>) -> bool {
 }
 
 impl Outage {
+    /// Whether an incident about one of its services has handed over to people, and requests have failed ever since.
+    pub(super) fn has_lasted_since_page_of(&self, incident: &Incident) -> bool {
+        let mut counted = self.failing().map(|failing| &failing.impact);
+        counted.any(|impact| {
+            impact.has_dated_errors()
+                && people_know(incident, impact.since) == Some(Told::HandedOver)
+        }) && subjects_in(incident, &self.cluster).any(|key| self.has(key))
+    }
+
+    /// Whether such an incident has blamed no commit.
+    pub(super) fn was_left_unexplained(&self, incident: &Incident) -> bool {
+        let mut findings = incident.targets.values().flatten();
+        self.has_lasted_since_page_of(incident)
+            && findings.all(|finding| finding.change != Change::Changed)
+    }
+
     /// Whether an incident is about one of its failing services.
     #[must_use]
     pub fn concerns(&self, incident: &Incident) -> bool {

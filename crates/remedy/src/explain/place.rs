@@ -114,6 +114,9 @@ impl<'a> Path<'a> {
                     odds.add_about(SpareAddress, service)
                 }
                 Tie::Pods => {
+                    if let Some(observation) = self.old_address(status, change, service) {
+                        odds.add_about(observation, service);
+                    }
                     if let Some(address) = self.graph.untried_address(service) {
                         odds.add_about(NewConnections, &address.to_string());
                     }
@@ -124,6 +127,40 @@ impl<'a> Path<'a> {
         });
         let on_path = weighed.max_by_key(|(.., odds)| odds.value());
         on_path.or_else(|| Some((String::new(), Tie::None, self.off_path(status, change)?)))
+    }
+
+    /// Whether the callers of a healthy service may fail only because its rollout has given it new addresses.
+    fn old_address(
+        &self,
+        status: &TargetStatus,
+        change: &ObjectChange,
+        callee: &str,
+    ) -> Option<Observation> {
+        let node = self.graph.nodes.get(callee)?;
+        let mut commit = status
+            .traffic
+            .changes
+            .iter()
+            .filter(|it| it.revision == change.revision);
+        // The clients of a database look its name up again, so its new settings are the likelier cause.
+        let is_database = node.service.workload.kind == "StatefulSet";
+        let has_other_cause =
+            commit.any(|it| it.disconnects() || (is_database && it.object.holds_settings()));
+        let is_possible = self.below.contains_key(callee)
+            && node
+                .service
+                .headless
+                .iter()
+                .any(|name| self.called.contains(name))
+            && !node.has_unhealthy_pods()
+            && !change.in_effect.is_some_and(|effect| effect.is_in_place)
+            && !has_other_cause;
+        let is_proven = node.service.has_lost_callers || node.is_starved();
+        is_possible.then_some(if is_proven {
+            KeepsAddress
+        } else {
+            MayKeepAddress
+        })
     }
 
     /// Whether an object is a further Service of a workload, such as one for its metrics.
@@ -239,7 +276,7 @@ impl<'a> Path<'a> {
         // A release has not failed the calls that never arrived at its pods.
         let is_unreached =
             is_starved && !is_pods && change.object.workload_kind().is_long_running();
-        let place = if hops == 1 && change.cuts_off && tie != Tie::Route {
+        let place = if hops == 1 && change.disconnects() && tie != Tie::Route {
             CutsOffCallee
         } else if self.outage.broken_callees.contains(service) && !is_unreached {
             AtBrokenCallee
@@ -291,13 +328,20 @@ impl<'a> Path<'a> {
     fn at_origin(&self, tie: Tie, change: &ObjectChange) -> Odds {
         let impact = &self.outage.origin.impact;
         let place = match tie {
-            _ if change.cuts_off => CutsOffOrigin,
+            _ if change.disconnects() => CutsOffOrigin,
             Tie::Route => AtRoute,
             _ => AtOrigin,
         };
         let mut odds = self.odds(place, "");
         if let Some(callee) = self.outage.broken_callees.first() {
             odds.add_about(CalleeFails, callee);
+        }
+        let name = change.object.qualified_name();
+        if change.cuts_off
+            && change.object.kind == "Service"
+            && self.graph.routed().any(|routed| *routed == name)
+        {
+            odds.add(BreaksRoute);
         }
         if tie == Tie::Route && impact.is_unrouted && self.outage.unhealthy.is_empty() {
             odds.add(ProxyRefuses);

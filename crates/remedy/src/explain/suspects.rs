@@ -15,7 +15,7 @@ use crate::bots::is_pushed_again;
 use regraft_model::Observation::*;
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::impact::{Contrast, Impact, ImpactKind, MOUNT_DELAY, ObjectChange};
-use regraft_model::{ApplicationName, Finding, Incident, ObjectKey, Seconds, Timestamp};
+use regraft_model::{ApplicationName, Finding, Incident, ObjectKey, Ratio, Seconds, Timestamp};
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +24,10 @@ use std::collections::{BTreeMap, BTreeSet};
 const RECONNECT: Seconds = Seconds(10);
 /// Few requests may date an onset too early by this time.
 const ONSET_ERROR: Seconds = Seconds(10);
+/// Requests that succeed for so long have been seen in a whole scrape.
+const WHOLE_SCRAPE: Seconds = Seconds(15);
+/// A smaller share of failing requests does not show whether they came on top of the usual ones.
+const MIN_CACHED: Ratio = Ratio::percent(10);
 /// A sync may end this long after its first write.
 pub(super) const SYNC: Seconds = Seconds(20);
 
@@ -95,6 +99,10 @@ pub(super) fn rank<'a>(
             {
                 odds.add_about(CalleeFailsLater, callee);
             }
+            // As an outage spreads, its origin moves. That must not bring a weak suspect back with a second page.
+            if odds.has(ServedWell) && incidents.iter().any(|it| outage.was_left_unexplained(it)) {
+                odds.add(PassedOver);
+            }
             experiment.weigh(&mut odds, (status, change), outage);
             weigh_outcomes(&mut odds, change, outage, &incidents);
             if change.object.reaches_pods() && status.has_bad_version_from(change) {
@@ -108,11 +116,7 @@ pub(super) fn rank<'a>(
                 application,
                 service,
                 // A harmless change beside the cause must not be reverted with it.
-                (
-                    change.cuts_off,
-                    tie.is_direct(),
-                    suspect.odds.has(Coincides),
-                ),
+                (change.cuts_off, tie.is_direct(), suspect.odds.is_at_onset()),
                 suspect.restores.as_ref().map(|inputs| inputs.at),
             ));
             known
@@ -261,7 +265,8 @@ fn weigh_time(
     }
     if change.coincides_with(impact) {
         return match impact.likely_since {
-            Some(likely) if likely.plus(Impact::RESTART) < change.at => {
+            // A cut does harm, whatever else has failed shortly before.
+            Some(likely) if likely.plus(Impact::RESTART) < change.at && !change.disconnects() => {
                 odds.add_about(LikelyLater, &elapsed(likely, change.at).to_string())
             }
             _ if is_only_victim(odds, outage) => {}
@@ -277,7 +282,7 @@ fn weigh_time(
         return odds.add_about(doubt, &elapsed(impact.since, change.at).to_string());
     }
     // Open connections outlast a cut, a rate limit begins with its burst, and a quota meets only the next pod.
-    let may_lag = change.cuts_off || odds.has(ProxyRefuses) || odds.has(RefusesPods);
+    let may_lag = change.disconnects() || odds.has(ProxyRefuses) || odds.has(RefusesPods);
     match change.in_effect.zip(impact.not_before).filter(|_| !may_lag) {
         // A pod logs before it is ready.
         Some((effect, _))
@@ -288,8 +293,18 @@ fn weigh_time(
             return odds.add_about(SeenLate, &elapsed(impact.since, effect.from).to_string());
         }
         Some((effect, _)) if impact.since < effect.from => return odds.add(BeforeNewPods),
+        Some(_) if change.is_just_before(impact) && !is_only_victim(odds, outage) => {
+            return odds.add(JustAfter);
+        }
+        Some(_) if let Some(cache) = cache_in_front(outage).filter(|_| odds.has(AtOrigin)) => {
+            return odds.add_about(HiddenByCache, &cache.qualified_name());
+        }
         Some((effect, not_before)) => {
-            odds.add_about(ServedWell, &elapsed(effect.until, not_before).to_string())
+            let served_for = elapsed(effect.until, not_before);
+            odds.add_about(ServedWell, &served_for.to_string());
+            if served_for >= WHOLE_SCRAPE && odds.is_at_silent_callee() {
+                odds.add(CalleeServedWell);
+            }
         }
         None => {}
     }
@@ -298,6 +313,22 @@ fn weigh_time(
     let is_soon =
         before <= Seconds(impact.lag.0 + MOUNT_DELAY.0) || impact.contrast == Contrast::NewPods;
     odds.add_about(if is_soon { Soon } else { Late }, &before.to_string());
+}
+
+/// A caller that used to answer the failing requests itself. Its own successes have fallen, while those of the origin have kept
+/// pace with its traffic. Retries would add failures too, but the origin would lose successes to them.
+fn cache_in_front(outage: &Outage) -> Option<&ObjectKey> {
+    let origin = &outage.origin.impact;
+    let (share, successes) = (f64::from(origin.size), f64::from(origin.trend?.successes));
+    let cache = outage.victims.iter().find(|caller| {
+        // Chance blurs the comparison unless most of the caller's requests go to the origin.
+        let is_main_caller = f64::from(caller.impact.size) >= share / 2.0
+            && outage.traced().any(|key| *key == caller.workload)
+            && !outage.siblings.contains(&caller.workload);
+        let expected = caller.impact.trend.map(|trend| f64::from(trend.requests));
+        is_main_caller && expected.is_some_and(|rate| successes >= rate * (1.0 - share / 3.0))
+    })?;
+    (origin.size >= MIN_CACHED).then_some(&cache.workload)
 }
 
 /// Whether only time ties a caller's change to the failure of its callee. The callers of a queue are its workers, and no victims.

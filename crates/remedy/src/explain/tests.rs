@@ -1,4 +1,5 @@
 mod affected;
+mod mistakes;
 mod onsets;
 
 use super::*;
@@ -80,6 +81,7 @@ impl Fleet {
             revision: application.into(),
             at: Timestamp(ONSET.0 + 1000 * after_onset_s),
             cuts_off: false,
+            drops_port: false,
             verification: None,
             in_effect: None,
             previous: None,

@@ -1,4 +1,4 @@
-use super::scenario::{API, Scenario, WEB, at, deployment};
+use super::scenario::{API, Scenario, WEB, at, deployment, put};
 use crate::{Decision, intended_effect, intended_for};
 use regraft_model::config::Denials;
 use regraft_model::plan::Delivery;
@@ -72,6 +72,24 @@ fn a_commit_that_also_switches_something_off_gets_a_proposal_while_that_is_off()
     scenario.commit('b', "Release web 2", &[(WEB, Some(web.as_str()))]);
     scenario.seen_at('b');
     assert_eq!(scenario.plan().delivery, Delivery::Push);
+}
+
+#[test]
+fn the_removal_of_a_route_looks_intended_if_the_message_speaks_of_one() {
+    const ROUTE: &str = "apps/storefront/ingress.yaml";
+    let ingress = "apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: web}\n";
+    let web = deployment("web", "2");
+    for (subject, expected) in [
+        ("Take the shop offline", Delivery::Propose),
+        ("Release web 2", Delivery::Push),
+    ] {
+        let mut scenario = Scenario::quiet();
+        put(&mut scenario.history.base, ROUTE, Some(ingress));
+        scenario.history.tip = scenario.history.base.clone();
+        scenario.commit('b', subject, &[(ROUTE, None), (WEB, Some(web.as_str()))]);
+        scenario.seen_at('b');
+        assert_eq!(scenario.plan().delivery, expected, "{subject}");
+    }
 }
 
 /// The first word of the effect of a release that changes an object from `before` to `now`, or removes it.

@@ -153,6 +153,7 @@ fn the_failing_pods_that_a_fix_replaces_do_not_clear_the_release_that_they_run()
             revision: revision(name),
             at: at(seconds),
             cuts_off: false,
+            drops_port: false,
             verification: None,
             in_effect,
             previous: None,

@@ -239,7 +239,7 @@ pub(super) fn announce(
             outcome, message, ..
         } => {
             let level = match outcome {
-                OutcomeKind::Escalated => page(is_first),
+                OutcomeKind::Escalated => page(is_first && !has_withdrawn_proposal(incident)),
                 OutcomeKind::Unverified => Level::Warning,
                 _ => Level::Info,
             };
@@ -298,6 +298,14 @@ pub(super) fn announce(
         _ => text,
     };
     out.log(level, incident.id.as_str(), text);
+}
+
+/// Whether regraft has paged with a proposal, and has taken that back by itself. The fault is still the same.
+fn has_withdrawn_proposal(incident: &Incident) -> bool {
+    incident.phase == Phase::Open
+        && incident.approval.is_none()
+        && incident.repairs().next().is_none()
+        && incident.newest_step(StepReason::Proposed).is_some()
 }
 
 /// A page begins with what users suffer, and with the change that regraft blames.

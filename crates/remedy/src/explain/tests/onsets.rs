@@ -3,12 +3,12 @@
 use super::*;
 use regraft_model::impact::{Entrance, InEffect, Route};
 
-fn at(after_onset_s: i64) -> Timestamp {
+pub(super) fn at(after_onset_s: i64) -> Timestamp {
     Timestamp(ONSET.0 + 1000 * after_onset_s)
 }
 
 impl Fleet {
-    fn counted(mut self, names: &str) -> Self {
+    pub(super) fn counted(mut self, names: &str) -> Self {
         self = self.failing("eu", names);
         for name in names.split(' ') {
             self.service("eu", name).impact.as_mut().unwrap().not_before = Some(at(-10));
@@ -17,9 +17,10 @@ impl Fleet {
     }
 
     /// A release with the seconds of its apply, of its first ready pod, and of its last.
-    fn rolled_out(mut self, name: &str, [applied, from, until]: [i64; 3]) -> Self {
+    pub(super) fn rolled_out(mut self, name: &str, [applied, from, until]: [i64; 3]) -> Self {
         self = self.changed("eu", name, DEPLOYMENT.key("shop", name), applied);
-        self.status("eu", name).traffic.changes[0].in_effect = Some(InEffect {
+        let changes = &mut self.status("eu", name).traffic.changes;
+        changes.last_mut().unwrap().in_effect = Some(InEffect {
             from: at(from),
             until: at(until),
             is_in_place: false,
@@ -27,7 +28,7 @@ impl Fleet {
         self
     }
 
-    fn routed(mut self, name: &str) -> Self {
+    pub(super) fn routed(mut self, name: &str) -> Self {
         self.status("eu", "routes").traffic.routes.push(Route {
             object: key("traefik.io", "IngressRoute", "edge"),
             backends: [("rule".to_owned(), [format!("shop/{name}")].into())].into(),
@@ -37,7 +38,7 @@ impl Fleet {
         self
     }
 
-    fn outage(&self) -> Outage {
+    pub(super) fn outage(&self) -> Outage {
         outages(&self.0, [].iter()).remove(0)
     }
 }
@@ -95,7 +96,7 @@ fn the_confidence_falls_with_the_distance_and_the_delay() {
         let fleet = shop()
             .counted("web")
             .rolled_out(name, [ready - 9, ready, ready]);
-        fleet.outage().accusation().unwrap().confidence()
+        fleet.outage().suspects[0].odds.value()
     });
     assert!(all.is_sorted_by(|one, next| one > next), "{all:?}");
 }

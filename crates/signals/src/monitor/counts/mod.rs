@@ -13,6 +13,7 @@ mod points;
 mod proxy;
 #[cfg(test)]
 mod tests;
+mod trend;
 mod unreached;
 
 use super::rows::{by_workload, split_hash};
@@ -408,6 +409,9 @@ impl Track {
             impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
             impact.is_denial = compare::may_be_denial(&self.points, decline, context.probes);
             impact.proxies.clone_from(proxies);
+            if impact.has_dated_errors() {
+                impact.trend = trend::since(&self.points, decline);
+            }
             Some(impact)
         });
         // Of two equals the first counts: a server's error says more than a rejection.

@@ -19,6 +19,7 @@ fn release() -> [NearbyChange; 1] {
         revision: "new".into(),
         at: at(0),
         cuts_off: false,
+        drops_port: false,
         verification: None,
         previous: None,
         in_effect: Some(InEffect {
