@@ -85,8 +85,8 @@ impl Judge<'_> {
             wait_until(first.at_ms + SEQUEL_MS);
             let (sequel_ms, first_push) = (unix_time_ms(), self.taken.pushes.len());
             self.taken.take(self.site, sequel)?;
+            // By default, this revert is proposed until the first one is verified. Only its push can cure the visitors.
             let (second, _) = self.expect_revert(sequel_ms, first_push)?;
-            ensure!(second.is_pushed, "the second revert is only proposed");
             ensure!(first.incident != second.incident, "one incident has both");
             self.expect_cure(sequel_ms)?;
             self.expect_no_late_page(main_ms)?;

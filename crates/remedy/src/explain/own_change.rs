@@ -1,13 +1,15 @@
 //! The evidence for and against the commits that changed a failing workload itself.
 
-use super::Graph;
 use super::attempted_fix::do_earlier_pods_fail;
 use super::victims::{is_callee, outside};
+use super::{Graph, evidence_against_proposal};
 use crate::case::{Basis, Case};
 use crate::guards::{clusters, status};
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::Change;
-use regraft_model::{Cause, Clue, ClusterName, FailureClass, Finding, Observation, Ratio};
+use regraft_model::{
+    Cause, Clue, ClusterName, FailureClass, Finding, Observation, Phase, Ratio, StepReason,
+};
 use std::cell::LazyCell;
 
 /// A finding of the incident as its cluster reports it now. The incident keeps the findings that opened it.
@@ -73,7 +75,7 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     let changed = about_commit(Observation::Changed, &name);
     match (change, case.basis) {
         // The graph has weighed the commits of an outage.
-        (Change::Changed, _) if finding.outage.is_some() => {}
+        (Change::Changed, _) if finding.outage.is_some() => clues.extend(withdrawal(case)),
         (Change::Changed, _) => clues.push(changed),
         (Change::Unchanged, Basis::Earlier) if only_release_fails(finding) => clues.push(changed),
         (Change::Unchanged, Basis::Earlier) => {
@@ -117,6 +119,16 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
         }
     }
     clues
+}
+
+/// The evidence for which regraft has withdrawn its proposal. The incident's findings still blame the commit.
+fn withdrawal(case: &Case<'_>) -> Option<Clue> {
+    let incident = case.incident;
+    incident
+        .newest_step(StepReason::Replanned)
+        .filter(|_| incident.phase == Phase::Open)?;
+    let against = evidence_against_proposal(case)?;
+    Some(Observation::OtherCause.clue(Cause::Change, "", against))
 }
 
 /// Requests that began to fail at another time than the release. New pods may meet an older fault at their start, and ready ones
