@@ -132,9 +132,9 @@
       from: "- --retentionPeriod=1\n"
       to: "- --retentionPeriod=1\n            - --httpAuth.username=metrics\n            - --httpAuth.password=only-for-plays\n"
 - kind: harms
-  message: Limit Meilisearch's payloads to 1000 KB
+  message: Keep Meilisearch's indexes apart from its dumps
   edits:
-    - {file: meilisearch/meilisearch.yaml, from: "--no-analytics]", to: "--no-analytics, --http-payload-size-limit=1000]"}
+    - {file: meilisearch/meilisearch.yaml, from: "--no-analytics]", to: "--no-analytics, --db-path=/data/live]"}
 - kind: harms
   message: Make listing the catalogue cheaper
   edits:

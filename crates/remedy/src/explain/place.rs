@@ -9,6 +9,7 @@ use super::odds::Odds;
 use regraft_model::Observation::{self, *};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Contrast, ImpactKind, ObjectChange, ServiceStatus};
+use regraft_model::workload::Pods;
 use regraft_model::{Cause, Clue, ObjectKey, Ratio};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,7 +144,7 @@ impl<'a> Path<'a> {
             .iter()
             .filter(|it| it.revision == change.revision);
         // The clients of a database look its name up again, so its new settings are the likelier cause.
-        let is_database = node.service.workload.kind == "StatefulSet";
+        let is_database = matches!(node.service.workload.workload_kind().pods, Pods::Ordinal);
         let has_other_cause =
             commit.any(|it| it.disconnects() || (is_database && it.object.holds_settings()));
         let is_possible = self.below.contains_key(callee)
