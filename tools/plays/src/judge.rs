@@ -85,10 +85,13 @@ impl Judge<'_> {
             wait_until(first.at_ms + SEQUEL_MS);
             let (sequel_ms, first_push) = (unix_time_ms(), self.taken.pushes.len());
             self.taken.take(self.site, sequel)?;
-            // By default, this revert is proposed until the first one is verified. Only its push can cure the visitors.
+            // By default, this revert is proposed until the first one is verified.
             let (second, _) = self.expect_revert(sequel_ms, first_push)?;
             ensure!(first.incident != second.incident, "one incident has both");
             self.expect_cure(sequel_ms)?;
+            let mut reverts = self.reverts()?.into_iter();
+            let is_pushed = reverts.any(|it| it.is_pushed && it.incident == second.incident);
+            ensure!(is_pushed, "the second revert is only proposed");
             self.expect_no_late_page(main_ms)?;
         } else if first.is_pushed {
             self.expect_cure(main_ms)?;

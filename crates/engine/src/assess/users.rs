@@ -47,8 +47,10 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
         && service.watched.contains(&ImpactKind::Errors)
         && answers(target, &service.workload, since)
             .is_some_and(|(all, _)| all < Figures::MIN_REQUESTS as f64);
-    service.has_lost_callers =
-        !service.headless.is_empty() && have_requests_stopped(target, &service.workload);
+    // Lost metrics look like lost requests.
+    service.has_lost_callers = service.watched.contains(&ImpactKind::Errors)
+        && !service.headless.is_empty()
+        && have_requests_stopped(target, &service.workload);
 }
 
 fn have_requests_stopped(target: Target<'_>, key: &ObjectKey) -> bool {
