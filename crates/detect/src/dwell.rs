@@ -14,7 +14,7 @@
 use crate::symptom::{last_crash, shows_past_crash};
 use crate::{CRASH_LOOP_GRACE, Release, WorkloadView};
 use regraft_model::sight::SeenFailure;
-use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp};
+use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp, restart};
 use std::collections::BTreeMap;
 
 /// A symptom and since when it holds.
@@ -262,6 +262,7 @@ impl Entry {
         let needed = match self.symptom.class {
             // Its controller waited long enough already.
             FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
+            FailureClass::NotReady => restart::start_time(confirm_for),
             _ => confirm_for,
         };
         let at = self.since.plus(needed);

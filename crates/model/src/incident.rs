@@ -13,6 +13,7 @@ use crate::playbook::{Issue, Remedy, Rung};
 use crate::signal::{Signal, SignalClass};
 use crate::source::{Revision, TreeId};
 use crate::time::Timestamp;
+use crate::timeline::StepReason;
 use crate::words;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -168,9 +169,20 @@ words! {
 }
 
 impl Incident {
-    /// The commits that its plan undoes, oldest first. Without a plan, the diagnosis names them.
+    /// The commits that regraft blames now, oldest first. An incident keeps the plan of a proposal that regraft has withdrawn.
     #[must_use]
     pub fn suspects(&self) -> &[Revision] {
+        let replanned = self.step_in_force(StepReason::Replanned, StepReason::Proposed);
+        let is_withdrawn = replanned.is_some() && !self.had_lock();
+        match &self.diagnosis {
+            Some(diagnosis) if is_withdrawn && self.phase != Phase::Planned => &diagnosis.suspects,
+            _ => self.planned_suspects(),
+        }
+    }
+
+    /// The commits that its newest plan undoes, oldest first. Without a plan, the diagnosis names them.
+    #[must_use]
+    pub fn planned_suspects(&self) -> &[Revision] {
         match (&self.plan, &self.diagnosis) {
             (Some(plan), _) => &plan.undoes().suspects,
             (None, Some(diagnosis)) if self.attempts.is_empty() => &diagnosis.suspects,

@@ -58,6 +58,7 @@ pub mod references;
 pub mod release;
 mod released;
 pub mod report;
+pub mod restart;
 pub mod same_files;
 pub mod selector;
 pub mod sight;

@@ -101,6 +101,8 @@ pub enum WaitReason {
     NoOutage,
     /// Metrics show an outage that has not lasted long enough.
     NotConfirmed,
+    /// This service restarts, or has just done so.
+    Restart(String),
     /// No pod fails.
     NoFailingPods,
     /// This commit may be the fix, or else the one with which another incident has just ended.
@@ -145,6 +147,10 @@ impl fmt::Display for WaitReason {
             Self::NotConfirmed => {
                 f.write_str("metrics have not yet confirmed that the failure continues")
             }
+            Self::Restart(service) => write!(
+                f,
+                "{service} has restarted, and its callers may still reconnect"
+            ),
             Self::NoFailingPods => f.write_str("none of its workloads is failing right now"),
             Self::PossibleFix(commit) => {
                 let commit = commit.as_ref().map_or("the last commit", Revision::short);

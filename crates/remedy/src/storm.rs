@@ -8,7 +8,7 @@ use crate::explain::{Graph, external_cause_in, outside};
 use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
 use regraft_model::{
     ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, StepReason,
-    TargetKey, Timestamp, Trouble,
+    TargetKey, Timestamp, Trouble, restart,
 };
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,9 +64,11 @@ pub fn storm_may_last(
 ) -> bool {
     let is_recent = |trouble: &Trouble| now <= trouble.since.plus(policy.storm_window);
     statuses.values().any(|status| {
-        // A failure is confirmed after `confirmFor`, and its report has the same time to arrive.
-        let reported_by = status.health_since.plus(policy.confirm_for);
-        let reported_by = reported_by.plus(policy.confirm_for);
+        // Unready pods take longest to be confirmed, and their report has `confirmFor` to arrive.
+        let confirmed_by = status
+            .health_since
+            .plus(restart::start_time(policy.confirm_for));
+        let reported_by = confirmed_by.plus(policy.confirm_for);
         status.findings.is_empty()
             && status.well_since.is_none()
             && (status.health == Health::Unknown || now <= reported_by)

@@ -86,7 +86,7 @@ pub(crate) fn blame(transaction: &mut Transaction<'_>, incident: &Incident) -> R
         .guards
         .iter()
         .any(|result| (result.guard, result.answer) == (Guard::Evidence, Answer::Passed));
-    let is_doubtful = match incident.suspects() {
+    let is_doubtful = match incident.planned_suspects() {
         _ if is_cleared(incident) => false,
         [] => outcome == Some(OutcomeKind::Superseded),
         _ => !is_proven && incident.committed.is_none(),
@@ -117,8 +117,8 @@ pub(crate) fn blame(transaction: &mut Transaction<'_>, incident: &Incident) -> R
                 _ if blamed.contains(&release.number) => Some(ReleaseBlame {
                     incident: incident.id.clone(),
                     symptom: symptom(incident, findings),
-                    commit: (incident.suspects().last().cloned())
-                        .filter(|_| !incident.suspects().contains(&release.revision)),
+                    commit: (incident.planned_suspects().last().cloned())
+                        .filter(|_| !incident.planned_suspects().contains(&release.revision)),
                 }),
                 other => other.clone().filter(|blame| blame.incident != incident.id),
             };
@@ -186,7 +186,7 @@ fn is_cleared(incident: &Incident) -> bool {
 /// The numbers of the suspects among these releases, which are oldest first.
 fn blamed(incident: &Incident, findings: &[Finding], releases: &[&Release]) -> Vec<u64> {
     let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
-    let suspects = incident.suspects();
+    let suspects = incident.planned_suspects();
     if is_cleared(incident) {
         return Vec::new();
     }

@@ -13,9 +13,12 @@ fn expect_right(names: &[&str]) -> Result<()> {
 type Play = fn(Recording, &Builds, Seconds) -> Result<Outcome>;
 
 fn play_one(play: Play, name: &str, builds: &Builds) -> Result<Outcome> {
+    play(read(name)?, builds, Policy::default().confirm_for)
+}
+
+fn read(name: &str) -> Result<Recording> {
     let folder = regraft_testbed::checkout().join("tests/stacks/recordings");
-    let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
-    play(recording, builds, Policy::default().confirm_for)
+    Recording::read(&folder.join(format!("{name}.json.xz")))
 }
 
 fn expect_right_by(play: Play, names: &[&str]) -> Result<()> {
@@ -80,6 +83,22 @@ fn a_lost_port_a_broken_worker_and_a_fault_behind_a_cache_need_no_person() -> Re
     ] {
         let outcome = play_one(replay, name, &Builds::default())?.to_string();
         ensure!(outcome.contains("pushes the revert after"), "{outcome}");
+    }
+    Ok(())
+}
+
+#[test]
+fn a_wait_of_thirty_seconds_spares_slow_starts_and_callers_that_reconnect() -> Result<()> {
+    for name in [
+        "harmless-argocd-sensors-6130",
+        "harmless-own-sensors-4012",
+        "harmless-argocd-jobs-5113",
+        "harmless-argocd-usage-6111",
+        "outside-argocd-forge-1122",
+        "harmful-own-jobs-5056",
+    ] {
+        let outcome = replay(read(name)?, &Builds::default(), Seconds(30))?;
+        ensure!(outcome.is_right(), "{outcome:#}");
     }
     Ok(())
 }

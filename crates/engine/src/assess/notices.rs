@@ -13,7 +13,7 @@ use crate::security::security_notices;
 use crate::{Feature, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::{
-    ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, SyncReason, Timestamp,
+    Cause, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, SyncReason, Timestamp, restart,
 };
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ impl Assessor {
             self.noticed.0.insert(key, signal.since);
             let policy = &application.policy;
             let held_for = super::nodes::confirmation_time(&signal, policy)
-                .unwrap_or(confirmation_time(signal.class, policy));
+                .unwrap_or(confirmation_time(&signal, policy));
             let held_for = held_for.max(wait_for_metrics(target, &signal));
             let counts_at = signal.since.plus(held_for);
             let notices = status.notices.iter();
@@ -118,12 +118,15 @@ fn pods_wait(signal: &Signal) -> bool {
 }
 
 /// How long a notice has to hold before it counts.
-fn confirmation_time(class: SignalClass, policy: &Policy) -> Seconds {
-    match class {
+fn confirmation_time(notice: &Signal, policy: &Policy) -> Seconds {
+    // Pods that a quota refuses are not just starting.
+    let is_refused = notice.clues.iter().any(|clue| clue.cause == Cause::Quota);
+    match notice.class {
         SignalClass::Security | SignalClass::CertificateExpiry | SignalClass::OperationOver => {
             Seconds(0)
         }
         SignalClass::BackendRecovered => policy.scaling.back_after,
+        SignalClass::Unavailable if !is_refused => restart::start_time(policy.confirm_for),
         _ => policy.confirm_for,
     }
 }

@@ -12,7 +12,7 @@ use regraft_detect::clues::Suspect;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::measure::SCRAPES;
-use regraft_model::{Object, ObjectKey, Policy, Ratio, Seconds};
+use regraft_model::{Object, ObjectKey, Policy, Ratio, Seconds, Timestamp, restart};
 use regraft_render::{references, selects};
 use std::collections::BTreeSet;
 
@@ -80,6 +80,7 @@ pub(super) fn services(
                 .retain(|address| !is_applied || changed.clone().any(|name| name == *address));
             describe(target, (observed, rendered), workload, &mut service);
         }
+        service.settles_at = settles_at(target, known, service.is_unreachable);
         service
     };
     let says_something = |service: &ServiceStatus| {
@@ -98,6 +99,21 @@ pub(super) fn services(
         .map(service)
         .filter(says_something)
         .collect()
+}
+
+/// A workload that has lost its last ready pod gets time to start. Once it has one again, its callers get time to reconnect.
+fn settles_at(
+    target: Target<'_>,
+    known: Option<&ServiceStatus>,
+    is_unreachable: bool,
+) -> Option<Timestamp> {
+    let known = known.filter(|_| target.state.supports(crate::Feature::OldPods))?;
+    let confirm_for = target.application()?.policy.confirm_for;
+    match (known.is_unreachable, is_unreachable) {
+        (false, true) => Some(target.now.plus(restart::start_time(confirm_for))),
+        (true, false) => Some(target.now.plus(restart::reconnect_time(confirm_for))),
+        _ => known.settles_at,
+    }
 }
 
 /// The workloads in Git, and those that a commit has just removed while a proxy still counts their requests.
@@ -176,6 +192,7 @@ fn structure_of(known: &ServiceStatus) -> ServiceStatus {
         reads: known.reads.clone(),
         calls: known.calls.clone(),
         migrated_at: known.migrated_at,
+        settles_at: known.settles_at,
         ..ServiceStatus::default()
     }
 }

@@ -143,7 +143,9 @@ fn accusations(findings: &[Finding]) -> Vec<impl PartialEq> {
 impl Step<'_> {
     /// Whether fresh evidence shows the end of each impact that the incident is about.
     pub(super) fn is_impact_over(&self) -> bool {
+        let mut outages = self.state.outages.iter();
         self.recoveries().all(|recovery| recovery == Recovery::Over)
+            && !outages.any(|outage| outage.is_rest_of_proposal(self.incident))
     }
 
     /// Whether another incident repairs the failing pods, or has just ended. That one pages if its repair fails.

@@ -98,7 +98,7 @@ fn a_proposal_is_withdrawn_once_the_calls_to_an_unchanged_service_are_seen_to_fa
     assert_contains(&withdrawal.message, "regraft withdraws its proposal");
     assert_eq!(shop.stories(), ["cart: Escalated"]);
     assert_eq!(shop.pages.len(), 1, "{:#?}", shop.pages);
-    assert_eq!(incident.diagnosis.as_ref().unwrap().suspects, []);
+    assert_eq!(incident.suspects(), []);
     assert_contains(&incident.outcome.unwrap().message, "shop/redis");
     assert_eq!(shop.file("cart"), manifest("cart", "2"));
 }

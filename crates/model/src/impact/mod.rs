@@ -398,6 +398,9 @@ pub struct ServiceStatus {
     /// Whether it has a Service, and no ready pod.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_unreachable: bool,
+    /// Until then, its last restart may explain why its callers fail; since format 6. Only a restart without a ready pod counts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settles_at: Option<Timestamp>,
     /// Whether its metrics show hardly any request but probes and scrapes; since format 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_idle: bool,

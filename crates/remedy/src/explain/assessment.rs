@@ -62,6 +62,10 @@ fn assess_outage(case: &Case<'_>) -> Assessment {
     let is_accused = own.iter().any(|outage| accuses_us(&outage));
     let culprit = match outage {
         _ if !is_accused && is_fixed_by_person(case) => Culprit::Replaced,
+        Some(outage) if let Some(service) = outage.restarting(case.now) => {
+            let reason = WaitReason::Restart(service.to_owned());
+            Culprit::Unclear(Pending::open_ended(case, reason))
+        }
         Some(outage) if accusing.is_some() => accused_change(case, outage),
         Some(outage) => culprit_without_suspect(case, outage),
         None if own.is_empty() => Culprit::Unclear(wait_for_clusters(case, WaitReason::NoOutage)),
@@ -80,7 +84,7 @@ fn accused_change(case: &Case<'_>, outage: &Outage) -> Culprit {
     if let Some(fix) = fix.or_else(|| possible_revert(case, outage)) {
         return unclear(WaitReason::PossibleFix(Some(fix.clone())));
     }
-    if outage.may_be_aftermath(case.now) {
+    if outage.awaits_evidence(case.now) {
         return unclear(WaitReason::NotConfirmed);
     }
     let accusation = outage.accusation();

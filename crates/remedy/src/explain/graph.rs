@@ -5,7 +5,9 @@
 use super::{Failing, Outage, began_by};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange, Route, ServiceStatus};
-use regraft_model::{Clue, ClusterName, FailureClass, Finding, ObjectKey, Seconds, SignalClass};
+use regraft_model::{
+    Clue, ClusterName, FailureClass, Finding, ObjectKey, Seconds, SignalClass, Timestamp,
+};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -349,6 +351,7 @@ impl<'a> Graph<'a> {
             let callees = self.reach(origin, |_| true).into_keys().collect();
             let beyond = broken_callees.iter().flat_map(|name| self.callees(name));
             Some(Outage {
+                restart: self.last_restart(&callees, origin),
                 cluster: cluster.clone(),
                 origin: self.failing(origin)?,
                 victims: victims.collect(),
@@ -374,6 +377,18 @@ impl<'a> Graph<'a> {
             .filter(is_origin)
             .filter_map(outage)
             .collect()
+    }
+
+    /// A workload that a commit has cut off, or whose pods are known to fail, is not just restarting.
+    fn last_restart(&self, below: &BTreeSet<String>, origin: &str) -> Option<(Timestamp, String)> {
+        let path = below.iter().map(String::as_str).chain([origin]);
+        let restarts = path.filter_map(|name| {
+            let node = self.nodes.get(name).filter(|node| {
+                !self.cut.contains(name) && failing_pods(node.status, node.service).is_none()
+            })?;
+            Some((node.service.settles_at?, name.to_owned()))
+        });
+        restarts.max()
     }
 
     fn queue_users(&self, origin: &str, below: &BTreeSet<String>) -> BTreeSet<String> {

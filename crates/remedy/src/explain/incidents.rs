@@ -13,7 +13,7 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::was_intended;
 use regraft_model::{
     ApplicationName, ClusterName, Finding, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
-    TargetKey, Timestamp,
+    TargetKey, Timestamp, restart,
 };
 use std::collections::BTreeMap;
 
@@ -133,7 +133,7 @@ impl Outage {
         };
         let may_wait = !self.is_overdue(now) || incidents.iter().any(is_known);
         if !is_due
-            || (may_wait && self.may_be_aftermath(now))
+            || (may_wait && (self.awaits_evidence(now) || self.restarting(now).is_some()))
             || (may_wait && (self.awaits_other_incident(now) || self.pending_fix(now).is_some()))
         {
             return Vec::new();
@@ -221,7 +221,8 @@ impl Outage {
             let is_repairing = matches!(incident.phase, Phase::Locked | Phase::Committed);
             let is_about = |key: &ObjectKey| self.has(key) || (is_repairing && self.is_below(key));
             let mut origins = findings.filter_map(|finding| Some(&finding.outage.as_ref()?.origin));
-            return !gives_way && !is_outdated && origins.any(is_about);
+            return self.is_rest_of_proposal(incident)
+                || (!gives_way && !is_outdated && origins.any(is_about));
         }
         let mut findings = findings.filter(|finding| {
             let workload = &finding.symptom.workload;
@@ -238,6 +239,19 @@ impl Outage {
                     || self.strained_by(incident).any(|key| self.is_at_root(key))
             }
         }
+    }
+
+    /// Whether a proposal named its origin as a victim, whose requests have failed ever since. The first origin may only have
+    /// stopped logging errors.
+    #[must_use]
+    pub fn is_rest_of_proposal(&self, incident: &Incident) -> bool {
+        let (origin, impact) = (&self.origin.workload, &self.origin.impact);
+        let mut findings = incident.targets.get(&self.cluster).into_iter().flatten();
+        incident.phase == Phase::Proposed
+            && impact.has_dated_errors()
+            && impact.since <= incident.phase_since
+            && (self.prime_suspect().is_none() || self.accuses(&incident.application))
+            && findings.any(|finding| finding.outage_has(origin))
     }
 
     /// Whether an incident on the failing path ended so recently that metrics still show its symptom.
@@ -261,10 +275,17 @@ impl Outage {
             && subjects.any(|key| self.is_at_root(key) || self.is_below(key))
     }
 
-    /// Whether it may still be the end of a callee's failure, although a newer release is its prime suspect.
-    pub(super) fn may_be_aftermath(&self, now: Timestamp) -> bool {
+    /// Whether evidence that is still on its way may clear its prime suspect, or prove it guilty.
+    pub(super) fn awaits_evidence(&self, now: Timestamp) -> bool {
         let prime = self.prime_suspect();
         prime.is_some_and(|suspect| Some(now) < suspect.provable_from)
+    }
+
+    /// The service whose restart may still be all that there is to it.
+    pub(super) fn restarting(&self, now: Timestamp) -> Option<&str> {
+        let (settles_at, service) = self.restart.as_ref()?;
+        let latest = self.onset().since.plus(restart::LONGEST);
+        (now < latest.min(*settles_at)).then_some(service)
     }
 
     /// Whether it is a second fault: its prime suspect came after an incident had repaired a service below its origin.

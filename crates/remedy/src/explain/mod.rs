@@ -90,6 +90,8 @@ pub struct Outage {
     queue_users: BTreeSet<String>,
     /// The origin and the broken callees, if their pods are unhealthy. An incident about those pods may follow.
     unhealthy: BTreeSet<ObjectKey>,
+    /// The service on the failing path whose restart is the last to settle, and when it does.
+    restart: Option<(Timestamp, String)>,
     /// Whether many other services began to fail with it, without a suspect.
     is_one_of_many: bool,
     /// Whether the origin runs the first release that regraft saw in this cluster, and that was never verified.
@@ -263,7 +265,8 @@ impl Outage {
                 .any(|suspect| suspect.application == *application)
     }
 
-    /// Whether it began after a change and near it, and nothing else is known to be its cause.
+    /// Whether it began after a change and near it, and nothing else is known to be its cause. No other cause clears a release
+    /// whose own workload began to fail as it took effect.
     #[must_use]
     pub fn is_unexplained_after(&self, change: &ObjectChange) -> bool {
         let namespace = &change.object.namespace;
@@ -277,10 +280,11 @@ impl Outage {
             .callees
             .iter()
             .any(|callee| callee.split('/').next() == Some(namespace));
-        self.failing()
-            .filter(is_felt)
-            .any(|failing| is_below || failing.is_near(namespace))
-            && !self.accusation().is_some_and(|found| found.is_certain())
+        let is_explained = self.accusation().is_some_and(|found| found.is_certain());
+        self.failing().filter(is_felt).any(|failing| {
+            (failing.workload == change.object && change.coincides_with(&failing.impact))
+                || (!is_explained && (is_below || failing.is_near(namespace)))
+        })
     }
 
     /// Whether more pods or a restart of a workload would only treat a symptom: its callee or a commit is the cause.

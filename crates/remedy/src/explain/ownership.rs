@@ -14,8 +14,8 @@ use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{can_page, is_silenced};
 use regraft_model::{
-    ApplicationName, Cause, ClusterName, Incident, Mode, ObjectKey, Phase, Seconds, SignalClass,
-    TargetKey, Timestamp,
+    ApplicationName, Cause, ClusterName, Incident, Mode, ObjectKey, Phase, SignalClass, TargetKey,
+    Timestamp, restart,
 };
 
 /// Longest chain of incidents that is followed.
@@ -380,9 +380,9 @@ fn is_with_people(case: &Case<'_>, other: &Incident) -> bool {
 /// A callee's failure may be confirmed a little later than its callers'. Then its incident should be the one that pages.
 pub(super) fn awaits_callee(case: &Case<'_>, cause: &Hypothesis) -> bool {
     let own = case.incident;
-    let until = own
-        .opened_at
-        .plus(Seconds(2 * case.application.policy.confirm_for.0));
+    let confirm_for = case.application.policy.confirm_for;
+    let confirmed_at = own.opened_at.plus(restart::start_time(confirm_for));
+    let until = confirmed_at.plus(confirm_for);
     let suffix = format!(" {}", cause.subject);
     let mut neighbours = case
         .statuses

@@ -28,6 +28,8 @@ const ONSET_ERROR: Seconds = Seconds(10);
 const WHOLE_SCRAPE: Seconds = Seconds(15);
 /// A smaller share of failing requests does not show whether they came on top of the usual ones.
 const MIN_CACHED: Ratio = Ratio::percent(10);
+/// Logs and counts show a failing callee, a broken worker or a service without requests within this time.
+const SLOW_EVIDENCE: Seconds = Seconds(120);
 /// A sync may end this long after its first write.
 pub(super) const SYNC: Seconds = Seconds(20);
 
@@ -44,7 +46,7 @@ pub(super) struct RankedChange {
     pub(super) restores: Option<AppliedInputs>,
     /// The newest change of its service, if it came after the impact began.
     pub(super) later: Option<ObjectChange>,
-    /// When metrics can first tell its harm from the end of a callee's failure.
+    /// When the evidence can first tell whether it is the cause.
     pub(super) provable_from: Option<Timestamp>,
 }
 
@@ -94,7 +96,7 @@ pub(super) fn rank<'a>(
             }
             if odds.has(ServedWell)
                 && odds.has(CalleeFails)
-                && outage.origin.impact.has_dated_errors()
+                && outage.onset().has_dated_errors()
                 && let Some(callee) = outage.broken_callees.first()
             {
                 odds.add_about(CalleeFailsLater, callee);
@@ -108,8 +110,9 @@ pub(super) fn rank<'a>(
             if change.object.reaches_pods() && status.has_bad_version_from(change) {
                 odds.add(BadVersion);
             }
+            let provable_from = repaired.map(|callee| provable_from(change, callee, outage, graph));
             let suspect = RankedChange {
-                provable_from: repaired.map(|callee| provable_from(change, callee, outage, graph)),
+                provable_from: provable_from.max(doubt_settles_by(&odds, outage)),
                 ..RankedChange::of(status, change, odds, outage)
             };
             let known = found.entry((
@@ -228,6 +231,15 @@ fn provable_from(
     let since = well_since.map_or(change.at.plus(onset.lag), |at| at.max(change.at));
     let divisor = if onset.has_dated_errors() { 2 } else { 1 };
     since.plus(Seconds(onset.lag.0 / divisor))
+}
+
+/// When slower evidence has had its time to settle a doubt. Error lines, timeouts and missing requests show later than errors do.
+fn doubt_settles_by(odds: &Odds, outage: &Outage) -> Option<Timestamp> {
+    let (origin, onset) = (&outage.origin.impact, outage.onset());
+    let may_be_paused = origin.kind == ImpactKind::StalledWork && !origin.has_error_lines;
+    let mut doubts = [ServedWell, SeenLate, MayKeepAddress].into_iter();
+    (may_be_paused || doubts.any(|doubt| odds.has(doubt)))
+        .then(|| onset.since.plus(onset.lag.min(SLOW_EVIDENCE)))
 }
 
 fn may_have_come_before(

@@ -136,3 +136,37 @@ fn a_cache_has_hidden_a_fault_whose_failures_cost_the_origin_no_successes() {
         fleet.check(&[expected]);
     }
 }
+
+#[test]
+fn an_outage_waits_for_a_restart_below_it_but_not_for_ever() {
+    let mut fleet = shop().counted("web").rolled_out("api", [-9, -9, 15]);
+    assert_eq!(fleet.outage().restarting(at(30)), None);
+    for (settles, last_wait) in [(90, 89), (900, 194)] {
+        fleet.service("eu", "api").settles_at = Some(at(settles));
+        let outage = fleet.outage();
+        assert_eq!(outage.restarting(at(last_wait)), Some("shop/api"));
+        assert_eq!(outage.restarting(at(last_wait + 1)), None);
+    }
+    fleet.change("api").cuts_off = true;
+    assert_eq!(fleet.outage().restarting(at(30)), None);
+}
+
+#[test]
+fn a_doubtful_suspect_waits_for_slow_evidence_and_a_clear_one_does_not() {
+    let clear = shop().counted("api").rolled_out("api", [-9, -5, -5]);
+    assert!(!clear.outage().awaits_evidence(at(30)));
+    let doubtful = shop().counted("api").rolled_out("api", [-70, -60, -60]);
+    assert!(doubtful.outage().awaits_evidence(at(119)));
+    assert!(!doubtful.outage().awaits_evidence(at(120)));
+}
+
+#[test]
+fn a_service_that_fails_with_its_release_stays_in_doubt_beside_a_certain_cause() {
+    let mut fleet = shop().counted("api").rolled_out("api", [-9, -5, -5]);
+    fleet = fleet.rolled_out("web", [-9, -5, -5]);
+    let release = fleet.change("web").clone();
+    assert!(!fleet.outage().is_unexplained_after(&release));
+    fleet = fleet.counted("web");
+    fleet.check(&["api+web: revert api"]);
+    assert!(fleet.outage().is_unexplained_after(&release));
+}
