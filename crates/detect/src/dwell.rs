@@ -259,12 +259,7 @@ impl Entry {
     }
 
     fn judge(&mut self, failed_at: Timestamp, now: Timestamp, confirm_for: Seconds) {
-        let needed = match self.symptom.class {
-            // Its controller waited long enough already.
-            FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
-            FailureClass::NotReady => restart::start_time(confirm_for),
-            _ => confirm_for,
-        };
+        let needed = restart::confirmation_time(self.symptom.class, confirm_for);
         let at = self.since.plus(needed);
         if self.is_unsettled() {
             return;

@@ -83,6 +83,7 @@ enum Need {
     Impact,
     OldPods,
     NewPods,
+    Setup,
     Work,
 }
 
@@ -144,7 +145,7 @@ impl LogReader {
                 });
                 watch
                     .needs
-                    .retain(|need, _| !matches!(need, Need::OldPods | Need::NewPods));
+                    .retain(|need, _| !matches!(need, Need::OldPods | Need::NewPods | Need::Setup));
             }
             let since = impact.map(|impact| errors_since(target, impact.since));
             let mut reads = watch.reads(&view, logs, since, target.now);
@@ -205,6 +206,7 @@ impl Watch {
             all.extend([
                 (Need::OldPods, sample.old()),
                 (Need::NewPods, sample.serving()),
+                (Need::Setup, sample.finished_setups()),
             ]);
         }
         all.retain(|(_, reads)| !reads.is_empty());

@@ -2,6 +2,7 @@
 //!
 //! Both times grow with `confirmFor` up to a limit, because somebody who waits only for seconds expects quick restarts too.
 
+use crate::finding::FailureClass;
 use crate::time::Seconds;
 
 /// Few programs take longer to start.
@@ -22,4 +23,15 @@ pub fn start_time(confirm_for: Seconds) -> Seconds {
 #[must_use]
 pub fn reconnect_time(confirm_for: Seconds) -> Seconds {
     Seconds(confirm_for.0.saturating_mul(3)).min(SLOW_RECONNECT)
+}
+
+/// How long pods must fail in this way until that counts.
+#[must_use]
+pub fn confirmation_time(class: FailureClass, confirm_for: Seconds) -> Seconds {
+    match class {
+        // Its controller has waited long enough already.
+        FailureClass::ProgressDeadlineExceeded | FailureClass::RolloutAborted => Seconds(0),
+        FailureClass::NotReady => start_time(confirm_for),
+        _ => confirm_for,
+    }
 }

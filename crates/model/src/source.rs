@@ -234,7 +234,7 @@ pub struct Commit {
     pub committed_at: Timestamp,
     /// The whole message.
     pub message: String,
-    /// Trailers (`Key: value` lines of the last paragraph), in order.
+    /// Trailers (`Key: value` lines of the last paragraph), in order. In a history, a merge also has its branch's mark as intended.
     pub trailers: Vec<(String, String)>,
     /// Files below the path asked for, as of this commit.
     pub tree: SourceTree,

@@ -168,7 +168,8 @@ fn has_run(case: &Case<'_>, revert: &Revert<'_>, tip: &Rendered, migration: &Mig
         })
 }
 
-/// A migration of a version between the restored and the running one. No finding says any more whether it ran.
+/// A migration of a commit between the restored and the running one. An attempted fix may have removed its signs. For another version
+/// than the running one, no finding says any more whether it ran.
 fn migration_in_between(
     case: &Case<'_>,
     revert: &Revert<'_>,
@@ -177,15 +178,17 @@ fn migration_in_between(
     let (_, earlier) = case.history.commits.split_last()?;
     earlier.iter().find_map(|commit| {
         let release = manifests(case.application, &commit.tree);
-        let mut changes = Changes::new();
+        let (mut changes, mut is_other_version) = (Changes::new(), false);
         for (key, running, restored) in downgrades_of(&revert.objects) {
             if let Some(between) = find_object(&release, key)
-                && changes_version(running, between)
+                && changes_version(between, restored)
             {
+                is_other_version |= changes_version(running, between);
                 changes.insert(key.clone(), (Some(between.clone()), Some(restored.clone())));
             }
         }
-        crossed(case.application, &changes, &release, base).pop()
+        let mut all = crossed(case.application, &changes, &release, base).into_iter();
+        all.rfind(|migration| is_other_version || has_run(case, revert, &release, migration))
     })
 }
 

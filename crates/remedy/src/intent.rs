@@ -5,10 +5,14 @@
 use crate::case::Case;
 use crate::history::InputHistory;
 use crate::revert::{Changes, Revert, touched_objects};
+use regex::Regex;
 use regraft_model::git::INTENDED_TRAILER;
+use regraft_model::workload::Pods;
 use regraft_model::{Commit, Object, ObjectKey, Policy, Seconds};
 use regraft_render::manifests;
 use serde_json::Value;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// How long a mark without a duration keeps pages back.
 const DEFAULT_SPAN: Seconds = Seconds(3600);
@@ -16,8 +20,9 @@ const DEFAULT_SPAN: Seconds = Seconds(3600);
 const MAX_SPAN: Seconds = Seconds(24 * 3600);
 
 /// The fields with which operators count their pods, beside the replicas of the known kinds.
-const POD_COUNTS: [&str; 3] = [
+const POD_COUNTS: [&str; 4] = [
     "/spec/replicas",
+    "/spec/nodeSets/0/count",
     "/spec/instances",
     "/spec/numberOfInstances",
 ];
@@ -29,8 +34,10 @@ const POD_LIMITS: [&str; 4] = [
     "/metadata/annotations/autoscaling.keda.sh~1paused-replicas",
 ];
 /// The fields that stop an object, each with the value that does.
-const STOP_SWITCHES: [(&str, &str); 6] = [
+const STOP_SWITCHES: [(&str, &str); 8] = [
     ("/spec/suspend", "true"),
+    ("/spec/state", "stopped"),
+    ("/spec/state", "paused"),
     ("/spec/shutdown", "true"),
     ("/spec/pause", "true"),
     ("/spec/running", "false"),
@@ -43,6 +50,14 @@ const RATE_LIMITS: [&str; 3] = [
     "nginx.ingress.kubernetes.io/limit-rpm",
     "nginx.ingress.kubernetes.io/limit-connections",
 ];
+/// So does nginx itself, wherever its settings are.
+static NGINX_LIMIT: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\blimit_(req|conn)(_zone)?\s[^;]*;").expect("the pattern is valid")
+});
+/// One part of a duration as people type it: `2h`, `1.5 hours`, `and 30min`.
+static SPAN_PART: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"^\s*(?:and |for )?([0-9]+(?:\.[0-9]+)?) ?(days?|d|hours?|hrs?|h|minutes?|mins?|m|seconds?|secs?|s)").expect("the pattern is valid")
+});
 
 /// The beginnings of words with which a commit's message announces that a route goes.
 const REMOVAL_WORDS: [&str; 22] = [
@@ -71,20 +86,33 @@ const REMOVAL_WORDS: [&str; 22] = [
 ];
 
 /// For how long the author of a commit expects its effect, if the message has the mark. Any line after the subject counts, because
-/// a squash leaves trailers in the middle.
+/// a squash leaves trailers in the middle. A merge has the mark of the commits that it brings.
 #[must_use]
 pub fn intended_for(commit: &Commit) -> Option<Seconds> {
     let mut lines = commit.message.lines().skip(1);
     let value = lines.find_map(|line| {
         let (key, value) = line.trim_start().split_once(':')?;
         key.eq_ignore_ascii_case(INTENDED_TRAILER).then_some(value)
-    })?;
-    if matches!(value.trim().to_lowercase().as_str(), "no" | "false") {
+    });
+    let value = value.or(commit.trailer(INTENDED_TRAILER))?.to_lowercase();
+    if matches!(value.trim(), "no" | "false") {
         return None;
     }
-    let first_word = value.split_whitespace().next().unwrap_or_default();
-    let span = Seconds::parse(first_word.trim_end_matches([',', ';', ':', '.']));
-    Some(span.unwrap_or(DEFAULT_SPAN).min(MAX_SPAN))
+    Some(leading_span(&value).unwrap_or(DEFAULT_SPAN).min(MAX_SPAN))
+}
+
+/// The duration with which a text in lower case begins.
+fn leading_span(mut text: &str) -> Option<Seconds> {
+    let mut total_s = None;
+    while let Some(part) = SPAN_PART.captures(text) {
+        text = &text[part[0].len()..];
+        if text.starts_with(char::is_alphabetic) {
+            break;
+        }
+        let unit = Seconds::parse(&format!("1{}", &part[2][..1]))?;
+        *total_s.get_or_insert(0.0) += part[1].parse::<f64>().ok()? * unit.0 as f64;
+    }
+    total_s.map(|seconds: f64| Seconds(seconds as u64))
 }
 
 /// What a release does that looks intended, as a clause that follows "it". `revert` has each object with the release, and without.
@@ -150,6 +178,16 @@ fn switch_off(revert: &Changes, key: &ObjectKey) -> Option<String> {
     if counts.any(|field| becomes(field, "0")) {
         return Some(format!("scales {key} to zero"));
     }
+    // A DaemonSet has no replicas, so people stop it with a selector that no node matches.
+    let mut selected = now.pod_spec()["nodeSelector"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    if key.workload_kind().pods == Pods::OnePerNode
+        && selected.any(|(label, _)| before.pod_spec()["nodeSelector"].get(label).is_none())
+    {
+        return Some(format!("takes {key} off nodes"));
+    }
     let mut switches = STOP_SWITCHES.into_iter();
     switches
         .any(|(field, value)| becomes(field, value))
@@ -196,14 +234,26 @@ fn rate_limit(revert: &Changes, policy: &Policy) -> Option<String> {
     if !policy.denials.need_review() {
         return None;
     }
+    // A generated ConfigMap gets a new name with each change.
+    let earlier = revert.values().filter_map(|(_, before)| before.as_ref());
+    let known: BTreeSet<String> = earlier.flat_map(nginx_limits).collect();
     revert.iter().find_map(|(key, (now, before))| {
-        let (now, before) = (now.as_ref()?, before.as_ref()?);
+        let now = now.as_ref()?;
         let is_set = |name: &str| {
-            now.annotation(name).is_some() && now.annotation(name) != before.annotation(name)
+            let value = now.annotation(name);
+            value.is_some()
+                && before
+                    .as_ref()
+                    .is_some_and(|it| it.annotation(name) != value)
         };
-        let mut limits = RATE_LIMITS.into_iter();
-        limits
-            .any(is_set)
-            .then(|| format!("sets a rate limit on {key}"))
+        let is_limited =
+            RATE_LIMITS.into_iter().any(is_set) || !nginx_limits(now).is_subset(&known);
+        is_limited.then(|| format!("sets a rate limit on {key}"))
     })
+}
+
+fn nginx_limits(object: &Object) -> BTreeSet<String> {
+    let text = object.0.to_string().replace("\\n", " ").replace("\\t", " ");
+    let found = NGINX_LIMIT.find_iter(&text);
+    found.map(|limit| limit.as_str().to_owned()).collect()
 }

@@ -5,7 +5,7 @@ use crate::links::Links;
 use crate::message;
 use crate::view::{MAX_DEPTH, View, normal};
 use git2::{Oid, Sort};
-use regraft_model::git::{History, HistoryError};
+use regraft_model::git::{History, HistoryError, INTENDED_TRAILER};
 use regraft_model::{Commit, Revision, SourceTree, Timestamp};
 
 /// Commits looked at for one history: a repository with 100 commits a day gets there in three months.
@@ -57,27 +57,33 @@ impl View<'_> {
         })
     }
 
-    /// A commit with the author of the branch that it merges. `parent` is the commit before it on the line.
+    /// A commit with the author of the branch that it merges, and with that branch's mark as intended. `parent` is the commit before
+    /// it on the line.
     fn in_history(
         &self,
         commit: &git2::Commit<'_>,
         parent: Oid,
         tree: SourceTree,
     ) -> Result<Commit, HistoryError> {
-        let branch_author = self.branch_author(commit, parent);
-        Ok(Commit {
-            branch_author: branch_author.map_err(|error| self.damaged(&error).into_history())?,
-            ..told(commit, Some(parent), tree)
-        })
+        let branch = self.merged_branch(commit, parent);
+        let branch = branch.map_err(|error| self.damaged(&error).into_history())?;
+        let mut commit = told(commit, Some(parent), tree);
+        commit.branch_author = branch.last().map(|first| identity(&first.author()));
+        let messages = branch.iter().filter_map(|merged| merged.message().ok());
+        let mut trailers = messages.flat_map(message::trailers);
+        let mark = trailers.find(|(key, _)| key.eq_ignore_ascii_case(INTENDED_TRAILER));
+        commit.trailers.extend(mark);
+        Ok(commit)
     }
 
-    fn branch_author(
+    /// The commits that a merge brings, newest first; none if there are too many.
+    fn merged_branch(
         &self,
         merge: &git2::Commit<'_>,
         parent: Oid,
-    ) -> Result<Option<String>, git2::Error> {
+    ) -> Result<Vec<git2::Commit<'_>>, git2::Error> {
         if merge.parent_count() < 2 {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let mut walk = self.git.revwalk()?;
         walk.set_sorting(Sort::TOPOLOGICAL)?;
@@ -86,11 +92,10 @@ impl View<'_> {
         let merged: Vec<Oid> = walk
             .take(MAX_BRANCH_COMMITS + 1)
             .collect::<Result<_, _>>()?;
-        let Some(first) = merged.last().filter(|_| merged.len() <= MAX_BRANCH_COMMITS) else {
-            return Ok(None);
-        };
-        let first = self.git.find_commit(*first)?;
-        Ok(Some(identity(&first.author())))
+        if merged.len() > MAX_BRANCH_COMMITS {
+            return Ok(Vec::new());
+        }
+        merged.iter().map(|id| self.git.find_commit(*id)).collect()
     }
 
     fn ends(

@@ -96,6 +96,26 @@ impl<'a> Sample<'a> {
         reads.collect()
     }
 
+    /// The init containers of new pods that have succeeded, and have not been read. They may have applied a migration.
+    #[must_use]
+    pub fn finished_setups(&self) -> Vec<LogRead> {
+        let pods = self.newest_first().filter(|pod| !self.is_old(pod));
+        let reads = pods.take(MAX_PODS).flat_map(|pod| {
+            let finished = ContainerStatus::of(pod).filter(|container| {
+                container.list == "initContainerStatuses"
+                    && container.status["state"]["terminated"]["exitCode"] == 0
+            });
+            finished.take(MAX_CONTAINERS).filter_map(move |container| {
+                let (run, is_previous) = (container.restarts(), false);
+                let known = self.logs.end(pod, container.name());
+                known
+                    .is_none_or(|end| end.run != run)
+                    .then(|| LogRead::of(pod, container, LogPart::End { run, is_previous }))
+            })
+        });
+        reads.collect()
+    }
+
     /// Containers that run, and are not ready.
     #[must_use]
     pub fn unready(&self) -> Vec<LogRead> {

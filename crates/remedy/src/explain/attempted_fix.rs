@@ -9,10 +9,10 @@ use crate::later_commits::count_before_failure;
 use crate::reasons::{Doubt, Pending, WaitReason};
 use regraft_model::finding::{AppliedInputs, TargetStatus, Template};
 use regraft_model::impact::{Impact, ObjectChange};
-use regraft_model::{Finding, ObjectKey, Observation};
+use regraft_model::{Finding, ObjectKey, Observation, restart};
 use std::collections::BTreeSet;
 
-/// The wait until a later commit has run for `confirmFor`. A proposal would ask a person what regraft is about to see.
+/// The wait until a later commit has had time to start. A proposal would ask a person what regraft is about to see.
 pub(super) fn awaited_fix(case: &Case<'_>, states: &InputHistory<'_>) -> Option<Pending> {
     let commit = *states.since_trouble(&troubles(case)).last()?;
     let applied_at = blamed(case)
@@ -20,7 +20,7 @@ pub(super) fn awaited_fix(case: &Case<'_>, states: &InputHistory<'_>) -> Option<
         .max()?;
     // In a busy repository, other commits keep moving the time of the apply.
     let until = applied_at
-        .plus(case.application.policy.confirm_for)
+        .plus(restart::start_time(case.application.policy.confirm_for))
         .min(case.rollout_deadline());
     let waits = case.basis == Basis::Verified && !case.incident.is_approved() && case.now < until;
     waits.then(|| Pending::until(until, WaitReason::FixIsStarting(commit.revision.clone())))

@@ -105,7 +105,8 @@ impl Outage {
     }
 
     /// The impact, the deepest cause, and the nearest commit, for a page.
-    pub(super) fn describe(&self) -> String {
+    #[must_use]
+    pub fn describe(&self) -> String {
         let origin = self.origin.workload.qualified_name();
         let mut parts = vec![format!(
             "{origin} in {}: {}",

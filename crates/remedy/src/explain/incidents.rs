@@ -12,8 +12,8 @@ use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::was_intended;
 use regraft_model::{
-    ApplicationName, ClusterName, Finding, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
-    TargetKey, Timestamp, restart,
+    ApplicationName, ClusterName, Finding, Incident, ObjectKey, Observation, Phase, Ratio, Seconds,
+    SignalClass, TargetKey, Timestamp, restart,
 };
 use std::collections::BTreeMap;
 
@@ -288,12 +288,13 @@ impl Outage {
         (now < latest.min(*settles_at)).then_some(service)
     }
 
-    /// Whether it is a second fault: its prime suspect came after an incident had repaired a service below its origin.
+    /// Whether it is a second fault: its prime suspect came during or after the repair of a service below its origin.
     fn is_newer_than_repair_of(&self, incident: &Incident) -> bool {
         let mut repaired = incident.targets.values().flatten().map(Finding::failing);
         let suspect = self.prime_suspect().zip(incident.committed_at);
-        suspect.is_some_and(|(suspect, committed_at)| suspect.change.at > committed_at)
-            && repaired.all(|workload| !self.is_at_root(workload))
+        suspect.is_some_and(|(suspect, committed_at)| {
+            suspect.change.at > committed_at || suspect.odds.has(Observation::DuringRepair)
+        }) && repaired.all(|workload| !self.is_at_root(workload))
     }
 
     fn origins_of<'a>(&'a self, incident: &'a Incident) -> impl Iterator<Item = &'a ObjectKey> {

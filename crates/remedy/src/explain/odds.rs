@@ -40,6 +40,11 @@ impl Odds {
         }
     }
 
+    pub(super) fn remove(&mut self, unwanted: Observation) {
+        self.observations
+            .retain(|(observation, _)| *observation != unwanted);
+    }
+
     pub(super) fn has(&self, wanted: Observation) -> bool {
         self.observations
             .iter()

@@ -91,7 +91,15 @@ pub(super) fn rank<'a>(
             };
             let repaired = repaired_callee(change, outage, &incidents);
             match repaired {
-                Some(callee) => odds.add_about(DuringRepair, &callee.qualified_name()),
+                Some((callee, repaired_at)) => {
+                    odds.add_about(DuringRepair, &callee.qualified_name());
+                    // It may have been an attempt to fix the callee's failure, which its older pods had too.
+                    if change.at <= repaired_at {
+                        odds.remove(OldPodsToo);
+                        let late = elapsed(outage.onset().since, change.at);
+                        odds.add_about(SeenLate, &late.to_string());
+                    }
+                }
                 None => weigh_time(&mut odds, change, outage, restarted_at),
             }
             if odds.has(ServedWell)
@@ -110,7 +118,8 @@ pub(super) fn rank<'a>(
             if change.object.reaches_pods() && status.has_bad_version_from(change) {
                 odds.add(BadVersion);
             }
-            let provable_from = repaired.map(|callee| provable_from(change, callee, outage, graph));
+            let provable_from =
+                repaired.map(|(callee, _)| provable_from(change, callee, outage, graph));
             let suspect = RankedChange {
                 provable_from: provable_from.max(doubt_settles_by(&odds, outage)),
                 ..RankedChange::of(status, change, odds, outage)
@@ -199,23 +208,24 @@ fn end_of_restart(outage: &Outage, graph: &Graph<'_>) -> Option<Timestamp> {
     ends.max().map(|end| end.plus(RECONNECT))
 }
 
-/// The callee whose failure has hidden the onset of this outage, for a release of the origin that came just after its repair.
-/// Metrics show one unbroken failure then.
+/// The callee whose failure has hidden the onset of this outage, and the time of its repair. For a release of the origin that
+/// came before that repair showed, metrics have one unbroken failure.
 fn repaired_callee<'a>(
     change: &ObjectChange,
     outage: &Outage,
     incidents: &[&'a Incident],
-) -> Option<&'a ObjectKey> {
+) -> Option<(&'a ObjectKey, Timestamp)> {
     let onset = outage.onset();
     if change.object != outage.origin.workload || change.precedes(onset) {
         return None;
     }
-    let is_just_before = |at: Timestamp| at < change.at && change.at <= at.plus(onset.lag);
-    let repairs = incidents.iter().copied();
-    let repairs = repairs.filter(|incident| incident.committed_at.is_some_and(is_just_before));
-    let findings = repairs.flat_map(|incident| incident.targets.get(&outage.cluster));
-    let mut repaired = findings.flatten().map(Finding::failing);
-    repaired.find(|workload| outage.is_below(workload))
+    incidents.iter().find_map(|incident| {
+        let at = incident.committed_at?;
+        let findings = incident.targets.get(&outage.cluster)?.iter();
+        let mut repaired = findings.map(Finding::failing);
+        let callee = repaired.find(|workload| outage.is_below(workload))?;
+        (change.at <= at.plus(onset.lag)).then_some((callee, at))
+    })
 }
 
 /// When the errors that a repaired callee has caused are out of the metrics. Counts show that far sooner than rates.

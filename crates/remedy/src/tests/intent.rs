@@ -32,6 +32,11 @@ fn a_mark_lasts_an_hour_unless_it_names_a_time_of_at_most_a_day() {
         ("Regraft-Intended:", Some(3600)),
         ("regraft-intended: 1h30m, for the backup", Some(5400)),
         ("Regraft-Intended: 30d", Some(86_400)),
+        ("Regraft-Intended: 10min", Some(600)),
+        ("Regraft-Intended: 1.5H", Some(5400)),
+        ("Regraft-Intended: 4 hours and 5 minutes.", Some(14_700)),
+        ("Regraft-Intended: 2h 3 shards move", Some(7200)),
+        ("Regraft-Intended: 2 databases move", Some(3600)),
         (
             "Regraft-Intended: 2h\n\nCo-authored-by: A <a@b>",
             Some(7200),
@@ -142,6 +147,16 @@ fn the_kin_of_zero_replicas_look_intended_too() {
         ),
         ("argoproj.io/v1alpha1 Application", None, Some("removes")),
         ("batch/v1 Job", None, None),
+        (
+            "apps/v1 DaemonSet",
+            spec(json!({"template": {"spec": {"nodeSelector": {"off": "true"}}}})),
+            Some("takes"),
+        ),
+        (
+            "v1 ConfigMap",
+            Some(json!({"data": {"nginx.conf": "location / {\nlimit_req zone=one;\n}"}})),
+            Some("sets"),
+        ),
         ("v1 Service", None, None),
         (
             "networking.k8s.io/v1 Ingress",

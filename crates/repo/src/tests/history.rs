@@ -85,7 +85,7 @@ fn a_merge_stands_for_the_commits_it_brought() {
     world.git(&[
         "commit",
         "-qam",
-        "On the feature",
+        "On the feature\n\nRegraft-Intended: 2h",
         "--author=Bob <bob@example.org>",
     ]);
     world.git(&["checkout", "-q", "main"]);
@@ -99,6 +99,7 @@ fn a_merge_stands_for_the_commits_it_brought() {
         [&line[0], &line[1], &history.commits[0]].map(|commit| commit.branch_author.as_deref());
     let bob = Some("Bob <bob@example.org>");
     assert_eq!(authors, [None, bob, bob]);
+    assert_eq!(history.commits[0].trailer("Regraft-Intended"), Some("2h"));
     let newest = world
         .repository()
         .newest_change(&world.tip("main"), &["apps/web"]);

@@ -5,7 +5,7 @@
 use super::{MAX_IDLE, Pager};
 use crate::heal::waiting_step;
 use regraft_model::waiting::{intended_until, is_held_by_storm};
-use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason};
+use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason, restart};
 use regraft_state::command::Transition;
 
 impl Pager<'_> {
@@ -72,6 +72,8 @@ impl Pager<'_> {
             .trouble
             .as_ref()
             .map_or(finding.since, |trouble| trouble.since);
+        let confirm_for =
+            restart::confirmation_time(finding.symptom.class, confirm_for).max(confirm_for);
         let confirmed_at = began.plus(confirm_for);
         let mut open = self.step.state.open_incidents(&incident.application);
         // An impact gets the incident of its outage.

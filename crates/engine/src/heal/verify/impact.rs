@@ -5,10 +5,10 @@
 use super::Verifier;
 use super::result::{Lasting, RepairResult};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Blame, ImpactKind, MOUNT_DELAY};
+use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage, MOUNT_DELAY};
 use regraft_model::measure::SCRAPES;
-use regraft_model::{ObjectKey, Seconds, Timestamp};
-use regraft_remedy::Recovery;
+use regraft_model::{Class, ClusterName, ObjectKey, Seconds, Timestamp};
+use regraft_remedy::{Outage, Recovery};
 use std::collections::BTreeSet;
 
 /// Raw counts show the end of errors within this time: a rollout's last errors, a few scrapes, and a read.
@@ -29,17 +29,40 @@ impl Verifier<'_> {
             return false;
         };
         let is_due = self.incident.outages().all(|(cluster, blame)| {
-            let lag = if blame.impact.has_dated_errors() {
-                COUNTS_LAG
-            } else {
-                Seconds(SCRAPES * self.sources.metrics_of(cluster).interval.0)
-            };
+            let lag = self.time_to_show_relief(cluster, &blame.impact);
             self.now >= since.plus(time_to_take_effect(blame, since)).plus(lag)
         });
         let mut recoveries = self.step.recoveries().peekable();
-        is_due
-            && recoveries.peek().is_some()
-            && recoveries.all(|recovery| matches!(recovery, Recovery::None(_)))
+        if recoveries.peek().is_none() {
+            return self.outage_outlasting(since).is_some();
+        }
+        is_due && recoveries.all(|recovery| matches!(recovery, Recovery::None(_)))
+    }
+
+    /// The outage that a revert of failing pods has not ended, although they have served since a time. It gets no incident of its
+    /// own while theirs is open, unless another commit is its suspect.
+    pub(super) fn outage_outlasting(&self, serves_since: Timestamp) -> Option<&Outage> {
+        let is_revert = matches!(self.incident.class, Class::Failure(_))
+            && self.plan.action.subject().is_none();
+        let mut outages = self.state.outages.iter().filter(|_| is_revert);
+        outages.find(|outage| {
+            let impact = &outage.origin.impact;
+            let lag = self.time_to_show_relief(&outage.cluster, impact);
+            impact.kind.fails_requests()
+                && (impact.stage, impact.is_uncertain) == (ImpactStage::Confirmed, false)
+                && impact.not_before.unwrap_or(impact.since) <= serves_since
+                && self.now >= serves_since.plus(lag)
+                && outage.accused().is_none()
+                && outage.concerns(self.incident)
+        })
+    }
+
+    fn time_to_show_relief(&self, cluster: &ClusterName, impact: &Impact) -> Seconds {
+        if impact.has_dated_errors() {
+            COUNTS_LAG
+        } else {
+            Seconds(SCRAPES * self.sources.metrics_of(cluster).interval.0)
+        }
     }
 
     /// The result of a repair that has been `applied` and healthy since a time, while the impact is not over.

@@ -27,6 +27,8 @@ pub(in crate::heal) enum RepairResult {
     Better(String),
     /// The rest is another outage, and gets its own incident.
     PartlyBetter(String),
+    /// It has cured the pods and stays, but their users fail as before.
+    NoRelief(String),
     Same(Lasting),
     Worse(String),
     /// It is a take-back, and has done its work.
@@ -79,6 +81,7 @@ impl Verifier<'_> {
             }
             Better(message) => Some(end(OutcomeKind::Verified, message, vec![])),
             PartlyBetter(message) => Some(end(OutcomeKind::Unverified, message, vec![])),
+            NoRelief(message) => Some(end(OutcomeKind::Escalated, message, vec![])),
             result @ (Same(Lasting::Signal { .. }) | NotSeen(_)) => self.after_signal(&result),
             Same(Lasting::Impact(why) | Lasting::FailedOperation(why)) => {
                 Some(climb(self.step, &why))
@@ -102,6 +105,11 @@ impl Verifier<'_> {
     ) -> RepairResult {
         if !self.step.is_impact_over() {
             return self.result_of_impact(healthy_since, applied);
+        }
+        let is_about_pods = self.step.recoveries().next().is_none();
+        if is_about_pods && let Some(outage) = self.outage_outlasting(healthy_since) {
+            let rest = outage.describe();
+            return RepairResult::NoRelief(format!("{applied}, but requests still fail: {rest}"));
         }
         let applied = format!("{applied}{}", self.describe_recovery());
         self.result_of_signal(&applied)

@@ -3,6 +3,7 @@
 use crate::scenarios::services::{Services, server, waiting};
 use crate::world::assert_contains;
 use regraft_model::Phase;
+use serde_json::json;
 
 /// The file of `web`, whose pods begin with an init container.
 fn release(version: u32, init: &str, init_image: &str) -> [(&'static str, String); 1] {
@@ -119,4 +120,41 @@ fn a_downgrade_is_proposed_if_the_new_pods_have_logged_a_migration() {
         );
         assert!(!guards.contains("add orders"), "{guards}");
     }
+}
+
+#[test]
+fn a_migration_counts_although_an_attempted_fix_has_removed_its_container() {
+    let plain = |version| [("web", server("web", version, "postgres://orders/web"))];
+    let mut shop = Services::of(&plain(1));
+    shop.push(&release(2, "db-migration", "web"));
+    shop.crash("web", "panic");
+    shop.push(&plain(2));
+    shop.crash("web", "panic");
+    shop.wait(60);
+    assert_eq!(shop.file("web"), plain(2)[0].1);
+    assert_contains(
+        &format!("{:?}", shop.incident("web").guards),
+        "init container db-migration",
+    );
+}
+
+#[test]
+fn the_log_of_a_finished_init_container_shows_a_migration() {
+    let mut shop = Services::of(&release(1, "setup", "web"));
+    shop.engine.enable_logs();
+    shop.push(&release(2, "setup", "web"));
+    let line = "INFO  [alembic.runtime.migration] Running upgrade 1f3a -> 9c2e, add orders";
+    shop.print("web-2-n1", line, 0..1);
+    // The main container never runs, so it has no log.
+    shop.pods("web", &waiting("CreateContainerError", "no such user"));
+    let end = json!({"terminated": {"exitCode": 0, "finishedAt": shop.time()}});
+    shop.change("Pod", "web-2-n1", |pod| {
+        pod["status"]["initContainerStatuses"] =
+            json!([{"name": "setup", "restartCount": 0, "state": end}]);
+    });
+    shop.await_phase("web", Phase::Proposed);
+    assert_contains(
+        &format!("{:?}", shop.incident("web").guards),
+        "have logged a migration",
+    );
 }

@@ -1,10 +1,11 @@
 //! One fault, one page, in time.
 
-use crate::scenarios::services::{Services, server, waiting};
+use crate::scenarios::services::{Services, server, unready, waiting};
 use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
 use crate::world::git::Answers;
 use regraft_model::Phase;
+use regraft_model::incident::OutcomeKind;
 use regraft_state::command::Command;
 use regraft_state::record::Subject;
 
@@ -196,4 +197,57 @@ fn pods_that_fail_with_the_restored_inputs_too_page_and_open_no_further_incident
     assert_contains(shop.only_page(), "and they fail with that revision too");
     let steps = Vec::from_iter(shop.incidents().into_iter().map(|incident| incident.steps));
     assert_eq!(steps.len(), 1, "{steps:#?}");
+}
+
+#[test]
+fn a_revert_that_cures_the_pods_and_not_their_users_pages_once() {
+    let mut shop = Storefront::with_counters();
+    shop.crashing_images.push("cart:2");
+    shop.commit("cart", manifest("cart", "2"));
+    shop.seconds_until(|shop| !shop.git.pushes().is_empty());
+    shop.locked.push("cart");
+    // The counts date these errors from the restart, and confirm them after `confirmFor`.
+    assert!(shop.seconds_until(|shop| !shop.pages.is_empty()) <= 150);
+    shop.pass(1500);
+    assert_eq!(
+        shop.incidents_of("cart")[0].outcome.as_ref().unwrap().kind,
+        OutcomeKind::Escalated
+    );
+    assert_eq!(shop.file("cart"), manifest("cart", "1"));
+    assert_contains(shop.only_page(), "users are still affected");
+}
+
+#[test]
+fn a_callers_bad_release_during_the_outage_of_its_callee_gets_a_proposal() {
+    for (image, repairs) in [("lossy", 2), ("2", 1)] {
+        let mut shop = Storefront::with_counters();
+        shop.commit("cart", manifest("cart", "bad"));
+        shop.pass(60);
+        shop.commit("api", manifest("api", image));
+        shop.pass(420);
+        let expected = ["revert(cart): roll", "proposed revert(api): roll"];
+        assert_eq!(
+            shop.repairs(),
+            expected[..repairs],
+            "{:#?}",
+            shop.incidents()
+        );
+    }
+}
+
+#[test]
+fn an_unready_workload_pages_although_a_later_crash_has_opened_the_incident() {
+    let file = |version| {
+        let (web, mail) = (server("web", version, ""), server("mail", 7, ""));
+        format!("{web}---\n{mail}")
+    };
+    let mut shop = Services::with("propose", "", &[("shop", file(1))]);
+    shop.reconfigure("confirmFor: 5s", "confirmFor: 30s");
+    shop.push(&[("shop", file(2))]);
+    shop.pods("mail", &unready());
+    shop.wait(20);
+    shop.crash("web", "panic");
+    shop.wait(400);
+    let pages = format!("{:?}", shop.pages);
+    assert_contains(&pages, "mail");
 }
