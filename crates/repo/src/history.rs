@@ -5,7 +5,7 @@ use crate::links::Links;
 use crate::message;
 use crate::view::{MAX_DEPTH, View, normal};
 use git2::{Oid, Sort};
-use regraft_model::git::{History, HistoryError, INTENDED_TRAILER};
+use regraft_model::git::{History, HistoryError};
 use regraft_model::{Commit, Revision, SourceTree, Timestamp};
 
 /// Commits looked at for one history: a repository with 100 commits a day gets there in three months.
@@ -65,13 +65,13 @@ impl View<'_> {
         parent: Oid,
         tree: SourceTree,
     ) -> Result<Commit, HistoryError> {
-        let branch = self.merged_branch(commit, parent);
-        let branch = branch.map_err(|error| self.damaged(&error).into_history())?;
+        let damaged = |error| self.damaged(&error).into_history();
+        let branch = self.merged_branch(commit, parent).map_err(damaged)?;
+        let mark = self
+            .lasting_mark(commit, parent, &branch)
+            .map_err(damaged)?;
         let mut commit = told(commit, Some(parent), tree);
         commit.branch_author = branch.last().map(|first| identity(&first.author()));
-        let messages = branch.iter().filter_map(|merged| merged.message().ok());
-        let mut trailers = messages.flat_map(message::trailers);
-        let mark = trailers.find(|(key, _)| key.eq_ignore_ascii_case(INTENDED_TRAILER));
         commit.trailers.extend(mark);
         Ok(commit)
     }

@@ -35,6 +35,7 @@ mod host_keys;
 mod known_hosts;
 mod links;
 mod ls_refs;
+mod marks;
 mod message;
 mod pinned;
 mod probe;

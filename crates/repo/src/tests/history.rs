@@ -111,6 +111,35 @@ fn a_merge_stands_for_the_commits_it_brought() {
 }
 
 #[test]
+fn a_merge_has_a_mark_only_if_it_brings_the_marked_change() {
+    const MARKED: &str = "Stop web\n\nRegraft-Intended: 2h";
+    let (running, stopped) = ("replicas: 2\nimage: 1\n", "replicas: 0\nimage: 1\n");
+    for (marked, last, is_marked) in [
+        (stopped, "replicas: 0\nimage: 2\n", true),
+        (stopped, "replicas: 2\nimage: 2\n", false),
+        (stopped, "replicas: 3\nimage: 2\n", false),
+        ("image: 1\n", "image: 2\n", true),
+        ("image: 1\n", "replicas: 2\nimage: 2\n", false),
+        // An empty commit marks its whole branch.
+        (running, stopped, true),
+    ] {
+        let world = World::new();
+        let start = world.change("apps/web/a.yaml", running.as_bytes());
+        world.git(&["checkout", "-q", "-b", "feature"]);
+        for (text, message) in [(marked, MARKED), (last, "Release web")] {
+            world.write("apps/web/a.yaml", text.as_bytes());
+            world.git(&["commit", "--allow-empty", "-qam", message]);
+        }
+        world.git(&["checkout", "-q", "main"]);
+        world.git(&["merge", "-q", "--no-ff", "-m", "Merge feature", "feature"]);
+        world.git(&["push", "-q", "origin", "HEAD:main"]);
+        let history = between(&world.repository(), &start, &world.tip("main"));
+        let mark = history.commits[0].trailer("Regraft-Intended");
+        assert_eq!(mark.is_some(), is_marked, "{marked:?}, then {last:?}");
+    }
+}
+
+#[test]
 fn a_pull_that_was_pushed_keeps_to_the_line_of_the_branch() {
     // Ada's merge has her own work as first parent, and what the branch was as second.
     let world = World::new();
