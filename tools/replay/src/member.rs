@@ -187,6 +187,9 @@ impl Member<'_> {
             // The webhook comes before the writes that it leads to.
             if std::mem::replace(&mut tip, self.git.tip(self.now)) != tip {
                 self.send(vec![Event::Pushed(REPOSITORY.into())])?;
+                // The engine fetches at its next tick. It must not see the new pods before the commit that it applies for them.
+                self.now = tick.max(self.now);
+                self.send(vec![self.role(), Event::Tick])?;
             }
             let mut events = self.cluster.advance(self.now);
             if self.now >= tick {

@@ -75,11 +75,13 @@ fn a_good_release_is_not_pushed_back_for_a_commit_beside_it_or_an_accident_after
 }
 
 #[test]
-fn a_lost_port_a_broken_worker_and_a_fault_behind_a_cache_need_no_person() -> Result<()> {
+fn a_lost_port_or_route_a_broken_worker_and_a_late_fault_need_no_person() -> Result<()> {
     for name in [
         "harmful-argocd-images-3032",
         "harmful-own-jobs-5056",
         "harmful-own-tracking-7309",
+        "../scored/harmful-argocd-library-10331",
+        "../scored/harmful-own-settings-10119",
     ] {
         let outcome = play_one(replay, name, &Builds::default())?.to_string();
         ensure!(outcome.contains("pushes the revert after"), "{outcome}");
@@ -95,6 +97,7 @@ fn a_wait_of_thirty_seconds_spares_slow_starts_and_callers_that_reconnect() -> R
         "harmless-argocd-jobs-5113",
         "harmless-argocd-usage-6111",
         "outside-argocd-forge-1122",
+        "outside-own-library-5106",
         "harmful-own-jobs-5056",
     ] {
         let outcome = replay(read(name)?, &Builds::default(), Seconds(30))?;
@@ -111,6 +114,11 @@ fn a_release_stays_if_its_caller_keeps_the_old_address() -> Result<()> {
 #[test]
 fn the_metrics_that_a_known_outage_takes_along_page_nobody() -> Result<()> {
     expect_right(&["harmful-argocd-forge-6110", "meant-argocd-alerts-7005"])
+}
+
+#[test]
+fn the_late_effect_of_a_marked_commit_pages_nobody() -> Result<()> {
+    expect_right(&["../scored/meant-own-notebooks-10207"])
 }
 
 #[test]
