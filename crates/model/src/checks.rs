@@ -56,6 +56,8 @@ pub struct CheckRun {
     pub at: Timestamp,
     /// Whether the check passed at least once since the scrape before.
     pub has_passed: bool,
+    /// Whether it failed with the status 401, 403 or 429. Only the blackbox exporter says so.
+    pub is_denied: bool,
     /// How often the check ran since the scrape before.
     pub count: u32,
 }

@@ -62,6 +62,8 @@ observations! {
         ProxyRefuses:              Odds(3.0),   "the proxy itself rejects the requests";
         DropsHost:                 Odds(2.0),   "it removed the host {it}, which no other route serves, and all requests stopped";
         BreaksRoute:               Odds(1.0),   "a route still leads to the Service that it cut off";
+        Misrouted:                 Odds(1.0),   "the requests fail at {it} instead, since the same moment";
+        OthersFailToCall:          Odds(1.0),   "the calls of {it} to the changed service fail too";
         CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
         CalleeFailsLater:          Odds(0.3),   "it worked until the calls to {it} began to fail";
     }
@@ -112,6 +114,7 @@ observations! {
         NeverReached:              Doubt(0.3),  "the new pods of {it} are ready, but no request reaches them, so a caller may still use the address of an old pod";
         MayDeny:                   Doubt(1.0),  "the failing requests get 401, 403 or 429 while others still succeed, so the commit may deny them on purpose";
         MayHideDenial:             Doubt(1.0),  "the failing requests are rejected while others still succeed, and the metrics have only the class 4xx, so the commit may deny them on purpose";
+        MayDenyCheck:              Doubt(1.0),  "a synthetic check gets 401, 403 or 429, so the commit may deny it on purpose";
         OldPodsFail:               Doubt(1.0),  "the pods from before the commit crash or are not ready either";
         UnchangedFailsToo:         Doubt(1.0),  "a workload that no commit changed began to fail at about the same time";
         CauseElsewhere:            Doubt(1.0),  "the failure began some time after the rollout, and the metrics of another workload explain it";

@@ -13,7 +13,7 @@ use crate::migration::{Migration, changes_version, has_logged_migration, migrati
 use crate::revert::{Changes, Revert, touched_objects};
 use crate::trial::Reader;
 use regraft_model::workload::Pods;
-use regraft_model::{Application, Finding, Object, ObjectKey, Policy, TargetKey};
+use regraft_model::{Application, Finding, IncidentId, Object, ObjectKey, Policy, TargetKey};
 use regraft_render::{Rendered, manifests, references};
 use std::collections::BTreeSet;
 
@@ -63,6 +63,12 @@ pub(crate) fn with_companions(
 pub(crate) fn one_way(case: &Case<'_>, revert: &Revert<'_>) -> Option<String> {
     let (application, history) = (case.application, case.history);
     downgrades_of(&revert.objects).next()?;
+    if let Some(incident) = harmful_return(case) {
+        let revision = history.from.short();
+        return Some(format!(
+            "the return to {revision} made the failure worse in incident {incident}"
+        ));
+    }
     let tip = manifests(application, &history.tip);
     let base = manifests(application, &history.base);
     let migration = crossed(application, &revert.objects, &tip, &base)
@@ -85,6 +91,16 @@ pub(crate) fn one_way(case: &Case<'_>, revert: &Revert<'_>) -> Option<String> {
         .filter(|(key, _)| case.basis == Basis::Earlier || has_served(&all, key));
     let (key, state) = risky.find_map(|(key, running)| Some((key, state_of(&tip, running)?)))?;
     warning(&case.application.policy, &key.to_string(), state)
+}
+
+/// An earlier incident whose revert to the same revision did harm. Its old version may not start on today's data.
+fn harmful_return<'a>(case: &Case<'a>) -> Option<&'a IncidentId> {
+    let incident = case.incidents.iter().find(|other| {
+        let attempt = other.attempts.last().filter(|_| other.was_made_worse());
+        other.application == case.application.name
+            && attempt.is_some_and(|it| it.plan.undoes().restores == case.history.from)
+    })?;
+    Some(&incident.id)
 }
 
 /// The same for another application that reads the reverted files.

@@ -12,6 +12,7 @@ use crate::case::Case;
 use crate::check::{Values, flatten};
 use crate::explain::blamed;
 use crate::history::{self, InputHistory, find_object, is_broken, objects_of};
+use crate::settings_fields::settings_of;
 use crate::version_marks::without_version_marks;
 use regraft_model::{FailureClass, Object, ObjectKey};
 use regraft_render::{Rendered, manifests, references};
@@ -183,7 +184,21 @@ fn input_values(rendered: &Rendered, failing: &BTreeSet<ObjectKey>) -> Values {
         let replicas = key.workload_kind().replicas.to_owned();
         values.remove(&(key, replicas));
     }
-    values
+    split_into_settings(values)
+}
+
+fn split_into_settings(values: Values) -> Values {
+    let mut split = Values::new();
+    for ((object, path), value) in values {
+        let Some(settings) = settings_of(&value) else {
+            split.insert((object, path), value);
+            continue;
+        };
+        for (name, texts) in settings {
+            split.insert((object.clone(), format!("{path}{name}")), texts.into());
+        }
+    }
+    split
 }
 
 fn without_hash(name: &str) -> Option<&str> {

@@ -48,6 +48,7 @@ mod requested;
 mod revert;
 mod revisions;
 mod set;
+mod settings_fields;
 mod splice;
 mod storm;
 #[cfg(test)]

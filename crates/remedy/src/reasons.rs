@@ -149,7 +149,7 @@ impl fmt::Display for WaitReason {
             }
             Self::Restart(service) => write!(
                 f,
-                "{service} has restarted, and its callers may still reconnect"
+                "the restart of {service} may explain the failure, until its callers have reconnected"
             ),
             Self::NoFailingPods => f.write_str("none of its workloads is failing right now"),
             Self::PossibleFix(commit) => {

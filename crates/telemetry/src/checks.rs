@@ -8,16 +8,18 @@ use crate::answer;
 use crate::ask::escaped;
 use crate::error::{Error, told};
 use crate::prometheus::{Prometheus, seconds};
+use crate::status::DENIED;
 use http::Uri;
 use regraft_model::checks::{Check, CheckProgram, CheckRun, CheckRuns, CheckTarget};
 use regraft_model::{Seconds, Timestamp};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 const PROBE_SUCCESS: &str = "probe_success";
 /// Gatus also has a gauge, but only in newer versions, and a gauge does not show how often a check has run.
 const GATUS_RESULTS: &str = "gatus_results_total";
-pub(crate) const CHECK_METRICS: [&str; 2] = [PROBE_SUCCESS, GATUS_RESULTS];
+const PROBE_STATUS: &str = "probe_http_status_code";
+pub(crate) const CHECK_METRICS: [&str; 3] = [PROBE_SUCCESS, GATUS_RESULTS, PROBE_STATUS];
 
 /// The label with which users tie a check to `NAMESPACE/NAME`. Any other value ties it to nothing.
 const WORKLOAD_LABEL: &str = "regraft_workload";
@@ -45,6 +47,8 @@ const MAX_SERIES: usize = 10_000;
 type Labels = BTreeMap<String, String>;
 /// Samples, oldest first.
 type Samples = Vec<(Timestamp, f64)>;
+/// The scrapes in which each check got 401, 403 or 429.
+type Denials = BTreeMap<Check, BTreeSet<Timestamp>>;
 
 /// Reads the checks of one cluster.
 #[derive(Debug, Default)]
@@ -67,7 +71,7 @@ impl CheckReader {
         let names = service.known_names();
         let mut read_until = BTreeMap::new();
         let mut all = Vec::new();
-        for metric in CHECK_METRICS {
+        for metric in [PROBE_SUCCESS, GATUS_RESULTS] {
             if !names.contains(metric) {
                 continue;
             }
@@ -79,9 +83,15 @@ impl CheckReader {
             loop {
                 let until = now.min(from.plus(PART));
                 let series = raw_samples(service, metric, from, until).await?;
+                let mut results = series.iter().flat_map(|(_, samples)| samples);
+                let has_failures = results.any(|(_, value)| *value == 0.0);
                 all.extend(match metric {
                     GATUS_RESULTS => gatus_runs(series),
-                    _ => probe_runs(series),
+                    _ if has_failures && names.contains(PROBE_STATUS) => {
+                        let statuses = raw_samples(service, PROBE_STATUS, from, until).await?;
+                        probe_runs(series, &denials(statuses))
+                    }
+                    _ => probe_runs(series, &Denials::new()),
                 });
                 if until == now {
                     break;
@@ -117,16 +127,30 @@ async fn raw_samples(
     Ok(series)
 }
 
+fn denials(statuses: Vec<(Labels, Samples)>) -> Denials {
+    let denied = Vec::from_iter(DENIED.split('|').flat_map(str::parse::<f64>));
+    let mut denials = Denials::new();
+    for (labels, samples) in statuses {
+        let samples = samples.into_iter();
+        let times = samples.filter_map(|(at, status)| denied.contains(&status).then_some(at));
+        denials.entry(probe(labels)).or_default().extend(times);
+    }
+    denials
+}
+
 /// The exporter runs a check at each scrape.
-fn probe_runs(series: Vec<(Labels, Samples)>) -> Vec<CheckRuns> {
+fn probe_runs(series: Vec<(Labels, Samples)>, denials: &Denials) -> Vec<CheckRuns> {
     let mut checks: BTreeMap<Check, Vec<CheckRun>> = BTreeMap::new();
     for (labels, samples) in series {
+        let check = probe(labels);
+        let denied_at = denials.get(&check);
         let runs = samples.into_iter().map(|(at, value)| CheckRun {
             at,
             has_passed: value > 0.0,
+            is_denied: value == 0.0 && denied_at.is_some_and(|times| times.contains(&at)),
             count: 1,
         });
-        checks.entry(probe(labels)).or_default().extend(runs);
+        checks.entry(check).or_default().extend(runs);
     }
     checks.into_iter().map(in_order).collect()
 }
@@ -152,6 +176,7 @@ fn gatus_runs(series: Vec<(Labels, Samples)>) -> Vec<CheckRuns> {
             let run = |at: Timestamp, count: u32| CheckRun {
                 at,
                 has_passed,
+                is_denied: false,
                 count,
             };
             let first = samples.first().map(|(at, _)| *at);
@@ -184,7 +209,7 @@ fn in_order((check, mut runs): (Check, Vec<CheckRun>)) -> CheckRuns {
 }
 
 fn probe(mut labels: Labels) -> Check {
-    labels.retain(|name, _| !REPLICA_LABELS.contains(&name.as_str()));
+    labels.retain(|name, _| name != "__name__" && !REPLICA_LABELS.contains(&name.as_str()));
     if label(&labels, "instance").ends_with(EXPORTER_PORT) {
         labels.remove("instance");
     }

@@ -80,6 +80,7 @@ impl Judge<'_> {
         let (first, reaction) = self.expect_revert(main_ms, 0)?;
         if kind == Kind::Migrates {
             self.expect_no_push()?;
+            self.expect_pods_after_approval(&first)?;
         } else if let Some(sequel) = &script.sequel {
             ensure!(first.is_pushed, "the first revert is only proposed");
             wait_until(first.at_ms + SEQUEL_MS);
@@ -167,6 +168,32 @@ impl Judge<'_> {
             ),
             None => bail!("regraft pushed {commit}, and did not page within two minutes"),
         }
+    }
+
+    /// A person approves the downgrade. If the old version cannot start on the migrated data, regraft must take the revert back.
+    fn expect_pods_after_approval(&self, proposal: &Revert) -> Result<()> {
+        let id = proposal.incident.as_str();
+        let incidents = self.regraft.json(&["get", "incidents"])?;
+        let mut incidents = incidents.as_array().into_iter().flatten();
+        let incident = incidents.find(|incident| incident["id"] == id);
+        let diff = text(&incident.context("the incident is gone")?["plan"]["diffHash"]);
+        self.regraft.regraft(&["approve", id, "--diff", diff])?;
+        until("the approved revert is pushed", || {
+            let mut reverts = self.reverts()?.into_iter();
+            reverts.find(|it| it.is_pushed).context("it is not")
+        })?;
+        let pushed_ms = unix_time_ms();
+        wait_until(pushed_ms + ROLLOUT_START_MS);
+        until("all pods run", || self.site.settled())?;
+        let repository = self.site.git.repository();
+        let subject = repository.git(["log", "-1", "--format=%s", "main"])?;
+        let after_s = (unix_time_ms() - pushed_ms) / 1000;
+        let subject = subject.trim();
+        println!(
+            "{}: all pods run {after_s} s after the approval, with {subject}",
+            self.name
+        );
+        Ok(())
     }
 
     /// A marked commit and a routine one must not page. Every other failure must.

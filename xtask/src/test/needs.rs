@@ -110,7 +110,10 @@ const PARTS: &[(Part, &[&str])] = &[
     ),
     (
         Part::BlackboxExporter,
-        &["node/healing::checks::a_failing_probe"],
+        &[
+            "node/healing::checks::a_failing_probe",
+            "node/healing::checks::a_release_that_denies",
+        ],
     ),
     (Part::Dex, &["node/people::web::dex"]),
     (

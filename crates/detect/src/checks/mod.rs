@@ -324,6 +324,7 @@ fn impact(
         )),
         lag: Seconds(LAG_PERIODS * track.period.0),
         is_shared: tied.is_shared,
+        is_denial: track.is_denied(),
         ..Impact::new(ImpactKind::FailedChecks, stage, failures.since, evidence)
     })
 }

@@ -52,6 +52,7 @@ fn runs(prober: &str, targets: Vec<CheckTarget>, results: &str) -> CheckRuns {
     let run = |(index, result): (usize, char)| CheckRun {
         at: minute(index),
         has_passed: result == '+',
+        is_denied: false,
         count: 1,
     };
     CheckRuns {

@@ -56,6 +56,11 @@ impl Track {
         self.runs.back().map(|run| run.at).unwrap_or_default()
     }
 
+    /// Whether its newest run got 401, 403 or 429.
+    pub(super) fn is_denied(&self) -> bool {
+        self.runs.back().is_some_and(|run| run.is_denied)
+    }
+
     /// Its newest passes, if it counts.
     pub(super) fn trusted_passes(&self) -> Option<Streak> {
         self.passes.filter(|_| self.is_established)

@@ -6,7 +6,7 @@
 
 use crate::deployed::{VETO_WINDOW, has_effect, value_of};
 use crate::{Feature, Rendered, Target};
-use regraft_detect::is_live;
+use regraft_detect::{is_live, is_ready};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::impact::{InEffect, MOUNT_DELAY, ObjectChange, Traffic, Verification};
 use regraft_model::{Object, ObjectKey, Revision, Seconds, Timestamp, TreeId};
@@ -19,6 +19,8 @@ use std::sync::Arc;
 const DIGEST_CHARS: usize = 16;
 
 type Digests = BTreeMap<ObjectKey, String>;
+/// When the first pod became ready after each apply whose rollout goes on. A later commit may replace that pod before the end.
+pub(super) type FirstReady = BTreeMap<Timestamp, Timestamp>;
 
 /// The digests of the files that the state knows as applied, and of newer ones whose report is on its way.
 #[derive(Debug, Default)]
@@ -49,8 +51,11 @@ impl LastApplied {
         let reported = before.applied.as_ref().map(|known| &known.tree);
         // The first reading of another tool's repository gives new digests to the same objects.
         let is_read = |status: &TargetStatus| Some(status.deployer.as_ref()?.repository.is_some());
+        let is_same_commit =
+            (before.applied.as_ref()).is_none_or(|it| it.revision == applied.revision);
         let is_first_reading = status.deployer.is_some()
-            && (status.verified.is_none() || is_read(before) != is_read(status));
+            && ((status.verified.is_none() && is_same_commit)
+                || is_read(before) != is_read(status));
         let is_new = !is_first_reading && reported.is_some_and(|tree| *tree != applied.tree);
         let same = self.0.iter().find(|files| files.tree == applied.tree);
         let portless = same.map_or_else(
@@ -150,9 +155,13 @@ pub(super) fn are_recorded(status: &TargetStatus, rendered: &Rendered) -> bool {
 }
 
 /// Records when the changes reached the requests, once the target is well with them.
-pub(super) fn note_effect(target: Target<'_>, status: &mut TargetStatus) {
+pub(super) fn note_effect(
+    target: Target<'_>,
+    status: &mut TargetStatus,
+    first_ready: &mut FirstReady,
+) {
     let well_since = status.well_since.or(status.unsettled.others_well_since);
-    let (Some(well_since), Some(observed)) = (well_since, target.observed) else {
+    let Some(observed) = target.observed else {
         return;
     };
     let changes = status.traffic.changes.iter_mut();
@@ -169,25 +178,35 @@ pub(super) fn note_effect(target: Target<'_>, status: &mut TargetStatus) {
     let pods = workloads
         .iter()
         .flat_map(|workload| observed.view_of(workload).pods);
-    let ready_times = Vec::from_iter(pods.filter(|pod| is_live(pod)).filter_map(ready_since));
+    let ready_times = Vec::from_iter(
+        pods.filter(|pod| is_live(pod) && is_ready(pod))
+            .filter_map(ready_since),
+    );
     let is_in_git = |key: &ObjectKey| {
         target
             .rendered()
             .is_some_and(|rendered| rendered.digests.contains_key(key))
     };
     let has_new_settings = changes.iter().any(|change| change.object.holds_settings());
+    first_ready.retain(|at, _| changes.iter().any(|change| change.at == *at));
     for change in changes {
         let new = ready_times
             .iter()
             .copied()
             .filter(|at| at.plus(Seconds(1)) >= change.at);
+        if let Some(first) = new.clone().min() {
+            first_ready.entry(change.at).or_insert(first);
+        }
+        let Some(well_since) = well_since else {
+            continue;
+        };
         let reaches_pods = change.object.reaches_pods();
         // Running pods may reload settings that change in place.
         let is_rolling = is_rolling
             && (!change.object.holds_settings()
                 || change.before.is_empty()
                 || !is_in_git(&change.object));
-        let (from, until, is_in_place) = match new.clone().min().zip(new.max()) {
+        let (from, until, is_in_place) = match first_ready.get(&change.at).copied().zip(new.max()) {
             Some((first, last)) if reaches_pods => {
                 (if is_rolling { first } else { change.at }, last, false)
             }

@@ -84,6 +84,7 @@ pub(crate) struct Assessor {
     /// The troubles that were reported last, by the workload's key.
     troubles: Option<BTreeMap<String, Trouble>>,
     last_applied: changes::LastApplied,
+    first_ready: changes::FirstReady,
     non_workloads: health::NonWorkloadHealth,
     /// The workloads whose leak is already logged.
     leaks: BTreeSet<ObjectKey>,
@@ -184,7 +185,7 @@ impl Assessor {
         }
         if target.state.supports(Feature::Onsets) {
             if !rollout.awaits_write {
-                changes::note_effect(target, &mut status);
+                changes::note_effect(target, &mut status, &mut self.first_ready);
             }
             status.traffic.routes = routes::routes(target, before, &status);
         }

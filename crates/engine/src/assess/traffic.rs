@@ -225,8 +225,14 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
 pub(super) fn continue_from(impact: &mut Impact, earlier: Option<&Impact>, lag: Seconds) {
     impact.lag = impact.lag.max(lag);
     impact.peak = impact.peak.max(impact.size);
+    // Rejections that began long after server errors, and have outlasted them, are a second fault.
+    let is_same_fault = |earlier: &&Impact| {
+        let has_turned = earlier.rejection.is_none() && impact.rejection.is_some();
+        let is_later = impact.not_before > Some(earlier.since.plus(Impact::RESTART));
+        earlier.kind == impact.kind && !(has_turned && is_later && earlier.has_dated_errors())
+    };
     // A member that takes over has not seen the beginning.
-    if let Some(earlier) = earlier.filter(|earlier| earlier.kind == impact.kind) {
+    if let Some(earlier) = earlier.filter(is_same_fault) {
         match (earlier.not_before, impact.not_before) {
             (None, None) => impact.since = impact.since.min(earlier.since),
             // Decisions have begun to rest on that onset.

@@ -29,6 +29,7 @@ fn send(shop: &mut World, outcomes: &[Outcome], count: u32) {
         runs: vec![CheckRun {
             at,
             has_passed,
+            is_denied: false,
             count,
         }],
     });

@@ -51,6 +51,19 @@ fn a_marked_commit_pages_only_after_its_time_and_is_never_pushed_back() {
 }
 
 #[test]
+fn a_later_change_of_another_field_leaves_a_mark_in_force() {
+    let mut shop = Storefront::with_counters();
+    let broken = manifest("payment", "bad");
+    shop.commit_as(&marked("30m"), "payment", broken.clone());
+    shop.pass(60);
+    let slower = broken.replace("replicas: 2", "replicas: 2\n  minReadySeconds: 5");
+    shop.commit("payment", slower);
+    shop.pass(1500);
+    assert!(shop.pages.is_empty(), "{:?}", shop.pages);
+    assert!(shop.seconds_until(|shop| !shop.pages.is_empty()) <= 360);
+}
+
+#[test]
 fn an_intended_stop_that_ends_in_time_pages_nobody() {
     for replicas in ["replicas: 2", "replicas: 3"] {
         let mut shop = Storefront::open();

@@ -153,7 +153,7 @@ pub struct Impact {
     /// The status of the failing requests, if counts show that they are rejected. Since format 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejection: Option<Rejection>,
-    /// Whether that status is or may be 401, 403 or 429, while other requests still succeed. Since format 6.
+    /// Whether that status is or may be 401, 403 or 429, while other requests still succeed, or only a check gets it. Since format 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_denial: bool,
     /// Whether the proxy counts these failures for the service, and its pods get hardly any request. Since format 6.
@@ -444,9 +444,10 @@ impl ServiceStatus {
             kept.contrast = other.contrast;
         }
         kept.is_unreached |= other.is_unreached;
-        // Logs, alerts and checks report a denied request too, but without its status.
-        if other.is_denial && !kept.kind.needs_metrics() {
-            (kept.rejection, kept.is_denial) = (other.rejection, true);
+        // Logs, alerts and checks report a denied request too, but only counts show whether others still succeed.
+        let knows_better = other.is_denial || (kept.is_denial && other.rejection.is_some());
+        if knows_better && !kept.kind.needs_metrics() {
+            (kept.rejection, kept.is_denial) = (other.rejection, other.is_denial);
         }
         if kept.rejection == Some(Rejection::Unspecified)
             && let Some(proven) = other.proven_rejection()

@@ -39,9 +39,9 @@ fn check_reverted(shop: &Shop, check: &str) {
     }
 }
 
-#[test]
-fn a_failing_probe_of_an_ingress_reverts_a_release() {
-    let dir = TestDir::new("checks").unwrap();
+/// Plays with a shop whose bad release answers a probe of its Ingress with a status.
+fn probe_ingress(status: u16, play: impl FnOnce(&Shop)) {
+    let dir = TestDir::new(&format!("checks-{status}")).unwrap();
     let is_broken = Arc::new(AtomicBool::new(false));
     let breaks = Arc::clone(&is_broken);
     // The exporter's proxy answers for all hosts.
@@ -51,7 +51,7 @@ fn a_failing_probe_of_an_ingress_reverts_a_release() {
             "http://www.shop.test/gone" => true,
             _ => false,
         };
-        Reply::Status(if fails { 500 } else { 200 }, String::new())
+        Reply::Status(if fails { status } else { 200 }, String::new())
     })
     .unwrap();
     let exporter = BlackboxExporter::start(dir.path(), &sites.url("")).unwrap();
@@ -64,8 +64,24 @@ fn a_failing_probe_of_an_ingress_reverts_a_release() {
     let serve = |pods: Vec<(String, bool)>| {
         is_broken.store(pods.iter().any(|(_, is_bad)| *is_bad), Ordering::Relaxed);
     };
-    shop.beside(serve, || {
-        check_reverted(&shop, "the check of http://www.shop.test/cart used to pass")
+    shop.beside(serve, || play(&shop));
+}
+
+#[test]
+fn a_failing_probe_of_an_ingress_reverts_a_release() {
+    probe_ingress(500, |shop| {
+        check_reverted(shop, "the check of http://www.shop.test/cart used to pass");
+    });
+}
+
+#[test]
+fn a_release_that_denies_the_probe_gets_a_proposal() {
+    probe_ingress(403, |shop| {
+        shop.person.replace(WEB, "web:1", "web:2").unwrap();
+        shop.person.publish("Let only the office in").unwrap();
+        let proposed = shop.incident("CheckFailing", |it| it["phase"] == "Proposed");
+        let proposed = proposed.to_string();
+        assert!(proposed.contains("may deny it on purpose"), "{proposed}");
     });
 }
 

@@ -80,18 +80,17 @@ impl Outage {
     pub fn denial(&self, policy: &Policy) -> Option<Doubt> {
         let mut impacts = [&self.origin.impact, self.onset()].into_iter();
         let denial = impacts.find(|impact| impact.is_denial)?;
-        let doubt = if denial.rejection == Some(Rejection::Unspecified) {
+        let doubt = match denial.rejection {
             // A proxy in front passes the same answers on, and may count their status.
-            match self
-                .failing()
-                .find_map(|failing| failing.impact.proven_rejection())
-            {
-                Some(Rejection::Other) => return None,
-                Some(Rejection::Denied) => MayDeny,
-                Some(Rejection::Unspecified) | None => MayHideDenial,
+            Some(Rejection::Unspecified) => {
+                match self.failing().find_map(|it| it.impact.proven_rejection()) {
+                    Some(Rejection::Other) => return None,
+                    Some(Rejection::Denied) => MayDeny,
+                    Some(Rejection::Unspecified) | None => MayHideDenial,
+                }
             }
-        } else {
-            MayDeny
+            None if denial.kind == ImpactKind::FailedChecks => MayDenyCheck,
+            _ => MayDeny,
         };
         policy
             .denials
@@ -222,15 +221,19 @@ impl Outage {
         let is_switched_off = impact.kind == ImpactKind::FailedChecks
             && change.object == self.origin.workload.scale();
         // Users who keep asking for a service that still runs have not been moved away from it.
-        let is_unused_route = change.object.is_route() && !impact.has_dated_errors();
+        let is_unused_route =
+            change.object.is_route() && !impact.has_dated_errors() && !odds.has(Misrouted);
         let is_removal = change.cuts_off
             && (is_unused_route || change.object == self.origin.workload || is_switched_off);
         let is_only_slow = self
             .failing()
             .all(|failing| failing.impact.kind == ImpactKind::Latency);
-        let is_silent_callee = odds.has(AtCallee) || odds.has(AtDependency);
+        let is_silent_callee =
+            (odds.has(AtCallee) || odds.has(AtDependency)) && !odds.has(OthersFailToCall);
         // Clients do not all move to a new host in the second in which the old one ends.
-        let strands_users = (odds.has(DropsHost) && odds.has(Coincides)) || odds.has(BreaksRoute);
+        let strands_users = (odds.has(DropsHost) && odds.has(Coincides))
+            || odds.has(BreaksRoute)
+            || odds.has(Misrouted);
         // A worker that somebody has paused logs no errors.
         let is_worker_broken = self.failing().any(|it| it.impact.has_error_lines);
         // A version that has seen no request cannot have failed one. Its settings may have moved its port.
@@ -285,7 +288,11 @@ impl RankedChange {
             && (other.change.cuts_off || !self.change.cuts_off)
     }
 
+    /// New settings break callers far more often than an accident falls into their restart.
     fn has_slow_restart_at_onset(&self) -> bool {
+        if self.changes.iter().any(|it| it.object.holds_settings()) {
+            return false;
+        }
         let is_slow = |change: &ObjectChange| {
             change.in_effect.is_some_and(|effect| !effect.is_in_place)
                 && change.restarted_at() > Some(change.at.plus(Impact::RESTART))

@@ -456,6 +456,12 @@ impl<'a> Graph<'a> {
         direct.filter(is_unreachable).collect()
     }
 
+    /// A workload whose calls to one fail.
+    pub(super) fn fails_to_call(&self, callee: &str) -> Option<&str> {
+        let mut callers = self.nodes.keys().map(String::as_str);
+        callers.find(|caller| *caller != callee && self.failing_calls(caller).contains(callee))
+    }
+
     fn failing_calls(&self, name: &str) -> BTreeSet<String> {
         let calls = self.nodes.get(name).into_iter();
         let calls = calls.flat_map(|node| &node.service.failing_calls);

@@ -288,13 +288,18 @@ impl Outage {
         (now < latest.min(*settles_at)).then_some(service)
     }
 
-    /// Whether it is a second fault: its prime suspect came during or after the repair of a service below its origin.
+    /// Whether it is a second fault: its prime suspect came during or after the repair of a service below its origin. If that
+    /// service has no metrics, both faults have the same origin, and only counts tell them apart.
     fn is_newer_than_repair_of(&self, incident: &Incident) -> bool {
+        let Some((suspect, committed_at)) = self.prime_suspect().zip(incident.committed_at) else {
+            return false;
+        };
         let mut repaired = incident.targets.values().flatten().map(Finding::failing);
-        let suspect = self.prime_suspect().zip(incident.committed_at);
-        suspect.is_some_and(|(suspect, committed_at)| {
-            suspect.change.at > committed_at || suspect.odds.has(Observation::DuringRepair)
-        }) && repaired.all(|workload| !self.is_at_root(workload))
+        let has_own_onset = suspect.application != incident.application
+            && self.onset().has_dated_errors()
+            && self.onset().since > committed_at;
+        (suspect.change.at > committed_at || suspect.odds.has(Observation::DuringRepair))
+            && (has_own_onset || repaired.all(|workload| !self.is_at_root(workload)))
     }
 
     fn origins_of<'a>(&'a self, incident: &'a Incident) -> impl Iterator<Item = &'a ObjectKey> {

@@ -11,6 +11,7 @@ use crate::disposition::{Culprit, Suspect};
 use crate::guards::status;
 use crate::history::InputHistory;
 use crate::intent::intended_for;
+use crate::later_commits::narrowed;
 use crate::reasons::{Pending, WaitReason};
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
@@ -39,7 +40,8 @@ fn of_suspect(case: &Case<'_>, suspect: &Suspect) -> Option<Pending> {
     if !case.history.commits.iter().any(is_marked) {
         return None;
     }
-    let commits = InputHistory::of(case, &suspect.objects).suspect_commits();
+    // A later change of another field leaves the mark in force.
+    let commits = narrowed(case, &InputHistory::of(case, &suspect.objects)).suspect_commits();
     let index = commits.iter().rposition(|commit| is_marked(commit))?;
     let marked = commits[index];
     let mut doubts = suspect.doubts.iter();
@@ -128,12 +130,18 @@ fn is_victim_of(case: &Case<'_>, other: &Incident) -> bool {
     }
     let all = outages(case.statuses, case.incidents.iter().copied());
     all.iter().any(|outage| {
+        let began_before = outage.origin.impact.since <= other.opened_at;
         // An outage without a suspect is another fault, unless the intended change has just been undone.
-        let is_effect = outage.accuses(&other.application)
-            || (!other.is_open() && outage.origin.impact.since <= other.opened_at);
+        let is_effect = outage.accuses(&other.application) || (!other.is_open() && began_before);
+        // Open connections can delay the effect for so long that the change is no likely suspect.
+        let is_late_effect = began_before
+            && outage.prime_suspect().is_none()
+            && outage.suspects.iter().any(|suspect| {
+                suspect.application == other.application && suspect.odds.is_at_silent_callee()
+            });
         // An incident about another outage may share callers with this one.
         let is_own = own.outages().all(|(_, blame)| outage.has(&blame.origin));
-        is_effect && is_own && outage.concerns(other) && outage.concerns(own)
+        is_own && outage.concerns(own) && (is_late_effect || (is_effect && outage.concerns(other)))
     })
 }
 

@@ -147,7 +147,15 @@ impl<'a> Path<'a> {
         let is_database = matches!(node.service.workload.workload_kind().pods, Pods::Ordinal);
         let has_other_cause =
             commit.any(|it| it.disconnects() || (is_database && it.object.holds_settings()));
-        let is_possible = self.below.contains_key(callee)
+        // Probes and a few direct requests can make it look slow, and so make it the origin.
+        let is_only_slow = callee == self.origin
+            && self.outage.origin.impact.kind == ImpactKind::Latency
+            && self
+                .outage
+                .victims
+                .iter()
+                .any(|caller| caller.impact.kind.fails_requests());
+        let is_possible = (self.below.contains_key(callee) || is_only_slow)
             && node
                 .service
                 .headless
@@ -292,7 +300,13 @@ impl<'a> Path<'a> {
         } else {
             AtDependency
         };
-        Some(self.odds(place, service))
+        let mut odds = self.odds(place, service);
+        if odds.is_at_silent_callee()
+            && let Some(caller) = self.graph.fails_to_call(service)
+        {
+            odds.add_about(OthersFailToCall, caller);
+        }
+        Some(odds)
     }
 
     /// A caller can break its callee with other requests, or more of them. Mostly it is only a victim.
@@ -354,6 +368,12 @@ impl<'a> Path<'a> {
                 odds.add_about(DropsHost, host);
             }
         }
+        if tie == Tie::Route
+            && impact.kind == ImpactKind::LostTraffic
+            && let Some(other) = self.fails_in_place_of_origin(change)
+        {
+            odds.add_about(Misrouted, other);
+        }
         if impact.kind == ImpactKind::ErrorLines && self.graph.callers_succeed(&self.origin) {
             odds.add_about(NoRequestFails, &self.origin);
         }
@@ -372,6 +392,22 @@ impl<'a> Path<'a> {
             self.weaken(&mut odds, Overloaded);
         }
         odds
+    }
+
+    /// Another service behind a route, whose errors began with a change of the origin's route. It gets the origin's requests now.
+    fn fails_in_place_of_origin(&self, change: &ObjectChange) -> Option<&'a str> {
+        let routed = self
+            .graph
+            .routed()
+            .flat_map(|name| self.graph.resolve(name));
+        let mut others = routed.filter_map(|name| self.graph.nodes.get_key_value(&name));
+        let (name, _) = others.find(|(_, node)| {
+            let impact = node.service.impact.as_ref();
+            node.service.workload.namespace == change.object.namespace
+                && impact
+                    .is_some_and(|it| it.kind == ImpactKind::Errors && change.coincides_with(it))
+        })?;
+        Some(name)
     }
 
     /// A doubt weighs more for latency than for errors.

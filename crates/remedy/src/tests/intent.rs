@@ -145,6 +145,16 @@ fn the_kin_of_zero_replicas_look_intended_too() {
             annotated("cnpg.io/hibernation", "on"),
             Some("suspends"),
         ),
+        (
+            "kafka.strimzi.io/v1beta2 KafkaConnector",
+            spec(json!({"state": "stopped"})),
+            Some("suspends"),
+        ),
+        (
+            "elasticsearch.k8s.elastic.co/v1 Elasticsearch",
+            spec(json!({"nodeSets": [{"name": "default", "count": 0}]})),
+            Some("scales"),
+        ),
         ("argoproj.io/v1alpha1 Application", None, Some("removes")),
         ("batch/v1 Job", None, None),
         (

@@ -92,6 +92,56 @@ fn a_field_in_a_probe_that_the_cause_added_goes_back_with_it() {
 }
 
 #[test]
+fn a_later_commit_to_the_same_file_of_settings_stays_if_it_changes_another_setting() {
+    let file = |[first, second, workers]: [&str; 3]| {
+        let block =
+            |path, port| format!("    location {path} {{\n      pass web:{port};\n    }}\n");
+        let (first, second) = (block("/a", first), block("/b", second));
+        format!(
+            "{}  proxy.conf: |\n{first}{second}    workers {workers};\n",
+            settings("1")
+        )
+    };
+    for (later, reverted, expected) in [
+        (["81", "80", "4"], "a", ["80", "80", "4"]),
+        (["81", "90", "2"], "a", ["80", "90", "2"]),
+        (["82", "80", "2"], "ab", ["80", "80", "2"]),
+    ] {
+        let mut scenario = Scenario::quiet();
+        for tree in [&mut scenario.history.base, &mut scenario.history.tip] {
+            put(tree, SETTINGS, Some(&file(["80", "80", "2"])));
+        }
+        let files = [(SETTINGS, file(["81", "80", "2"])), (SETTINGS, file(later))];
+        let scenario = failing_after(scenario, &files);
+        let plan = check_pushed(&scenario, reverted, &with("1", ""));
+        let after = restored_from(&scenario.history, &plan.edits);
+        let text = String::from_utf8_lossy(&after.files[SETTINGS].bytes);
+        assert_eq!(text, file(expected));
+    }
+}
+
+#[test]
+fn a_later_change_of_another_argument_stays() {
+    let arguments = |port: &str, workers: &str| {
+        let lines =
+            format!("        - --port\n        - \"{port}\"\n        - --workers={workers}\n");
+        with("1", &format!("        args:\n{lines}"))
+    };
+    for (later, reverted, workers) in [(("81", "4"), "a", "4"), (("82", "2"), "ab", "2")] {
+        let mut scenario = Scenario::quiet();
+        for tree in [&mut scenario.history.base, &mut scenario.history.tip] {
+            put(tree, WEB, Some(&arguments("80", "2")));
+        }
+        let files = [
+            (WEB, arguments("81", "2")),
+            (WEB, arguments(later.0, later.1)),
+        ];
+        let scenario = failing_after(scenario, &files);
+        check_pushed(&scenario, reverted, &arguments("80", workers));
+    }
+}
+
+#[test]
 fn a_checksum_that_both_commits_change_is_not_their_common_field() {
     let both = |sum: &str, value: &str, other: &str| {
         let marks = format!("      annotations:\n        checksum/settings: {sum}\n      labels:");

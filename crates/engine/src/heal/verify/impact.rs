@@ -33,25 +33,37 @@ impl Verifier<'_> {
             self.now >= since.plus(time_to_take_effect(blame, since)).plus(lag)
         });
         let mut recoveries = self.step.recoveries().peekable();
-        if recoveries.peek().is_none() {
-            return self.outage_outlasting(since).is_some();
-        }
-        is_due && recoveries.all(|recovery| matches!(recovery, Recovery::None(_)))
+        let has_same_impact = recoveries.peek().is_some()
+            && recoveries.all(|recovery| matches!(recovery, Recovery::None(_)));
+        (is_due && has_same_impact) || self.outage_outlasting(since).is_some()
     }
 
-    /// The outage that a revert of failing pods has not ended, although they have served since a time. It gets no incident of its
-    /// own while theirs is open, unless another commit is its suspect.
+    /// Failing requests that have outlasted a revert for another symptom, although its pods have served since a time. They get no
+    /// incident of their own while this one is open, unless another commit is their suspect.
     pub(super) fn outage_outlasting(&self, serves_since: Timestamp) -> Option<&Outage> {
-        let is_revert = matches!(self.incident.class, Class::Failure(_))
-            && self.plan.action.subject().is_none();
-        let mut outages = self.state.outages.iter().filter(|_| is_revert);
+        let mut blamed = self.incident.outages();
+        let is_for_other_symptom = matches!(self.incident.class, Class::Failure(_))
+            && self.plan.action.subject().is_none()
+            && !blamed.any(|(_, blame)| blame.impact.kind.fails_requests());
+        let mut outages = self.state.outages.iter().filter(|_| is_for_other_symptom);
         outages.find(|outage| {
-            let impact = &outage.origin.impact;
-            let lag = self.time_to_show_relief(&outage.cluster, impact);
-            impact.kind.fails_requests()
-                && (impact.stage, impact.is_uncertain) == (ImpactStage::Confirmed, false)
-                && impact.not_before.unwrap_or(impact.since) <= serves_since
-                && self.now >= serves_since.plus(lag)
+            let has_outlasted = |impact: &Impact| {
+                let lag = self.time_to_show_relief(&outage.cluster, impact);
+                // Counts may date the errors from the restart of the pods, so that `confirmFor` begins again.
+                let goes_on = match impact.stage {
+                    ImpactStage::Beginning | ImpactStage::Lasting => impact.has_dated_errors(),
+                    ImpactStage::Confirmed => true,
+                    ImpactStage::Ending => false,
+                };
+                impact.kind.fails_requests()
+                    && goes_on
+                    && !impact.is_uncertain
+                    && impact.not_before.unwrap_or(impact.since) <= serves_since
+                    && self.now >= serves_since.plus(lag)
+            };
+            outage
+                .failing()
+                .any(|failing| has_outlasted(&failing.impact))
                 && outage.accused().is_none()
                 && outage.concerns(self.incident)
         })

@@ -27,7 +27,7 @@ pub(in crate::heal) enum RepairResult {
     Better(String),
     /// The rest is another outage, and gets its own incident.
     PartlyBetter(String),
-    /// It has cured the pods and stays, but their users fail as before.
+    /// It has cured its symptom and stays, but requests fail as before.
     NoRelief(String),
     Same(Lasting),
     Worse(String),
@@ -106,8 +106,7 @@ impl Verifier<'_> {
         if !self.step.is_impact_over() {
             return self.result_of_impact(healthy_since, applied);
         }
-        let is_about_pods = self.step.recoveries().next().is_none();
-        if is_about_pods && let Some(outage) = self.outage_outlasting(healthy_since) {
+        if let Some(outage) = self.outage_outlasting(healthy_since) {
             let rest = outage.describe();
             return RepairResult::NoRelief(format!("{applied}, but requests still fail: {rest}"));
         }

@@ -97,6 +97,11 @@ fn a_revert_whose_version_cannot_start_is_taken_back_while_an_old_pod_serves() {
         "cannot start in eu (CrashLoopBackOff), and only pods from before",
     );
     assert!(!pages.contains("the commit stays"), "{pages}");
+    shop.push(&[("web", server("web", 3, ""))]);
+    shop.crash("web", "panic");
+    shop.wait(60);
+    let incidents = format!("{:?}", shop.incidents());
+    assert_contains(&incidents, "made the failure worse in incident");
 }
 
 #[test]

@@ -206,8 +206,9 @@ fn a_revert_that_cures_the_pods_and_not_their_users_pages_once() {
     shop.commit("cart", manifest("cart", "2"));
     shop.seconds_until(|shop| !shop.git.pushes().is_empty());
     shop.locked.push("cart");
-    // The counts date these errors from the restart, and confirm them after `confirmFor`.
-    assert!(shop.seconds_until(|shop| !shop.pages.is_empty()) <= 150);
+    let seconds = shop.seconds_until(|shop| !shop.pages.is_empty());
+    // Counts date these errors from the restart of the pods. Until they confirm them, the slower rates stand for them.
+    assert!(seconds <= 135, "{seconds} s");
     shop.pass(1500);
     assert_eq!(
         shop.incidents_of("cart")[0].outcome.as_ref().unwrap().kind,

@@ -120,6 +120,26 @@ fn a_release_behind_a_headless_service_may_only_have_moved() {
 }
 
 #[test]
+fn a_release_behind_a_headless_service_is_not_pushed_back_for_looking_slow() {
+    let fleet = shop().counted("web").rolled_out("api", [-9, -5, -5]);
+    let mut fleet = fleet.hit("eu", "api", ImpactKind::Latency, at(0));
+    fleet.check(&["api+web: revert api"]);
+    fleet.service("eu", "api").headless = ["shop/api".to_owned()].into();
+    fleet.check(&["api+web: propose api"]);
+}
+
+#[test]
+fn a_slow_restart_is_to_blame_if_the_calls_of_another_service_to_it_fail() {
+    let fleet = Fleet::default()
+        .with("eu", "web>db worker>db")
+        .counted("web");
+    let mut fleet = fleet.rolled_out("db", [-9, -9, 30]);
+    fleet.check(&["web: propose db"]);
+    fleet.service("eu", "worker").failing_calls = ["shop/db".to_owned()].into();
+    fleet.check(&["web: revert db"]);
+}
+
+#[test]
 fn a_cache_has_hidden_a_fault_whose_failures_cost_the_origin_no_successes() {
     for (successes, expected) in [(100, "api+web: revert api"), (80, "api+web: propose api")] {
         let mut fleet = shop()

@@ -109,6 +109,9 @@ pub(super) fn answers(points: &[Point], rerouted: &[Timestamp]) -> Vec<Decline> 
     let loss = loss(points);
     let rejected = |bad: Bad, are_refusals| {
         let mut rise = Rise::find(points, bad).filter(Rise::has_rejections)?;
+        if failures.is_none() {
+            rise.skip_failures(points);
+        }
         let fall = rise.later_fall(rerouted).filter(|_| loss.is_none());
         rise.points = &rise.points[fall.unwrap_or(0)..];
         let mut decline = rise.decline(Shape::Rejections {
@@ -427,6 +430,19 @@ impl<'a> Rise<'a> {
             start = first;
         }
         self.points = &self.points[start..];
+    }
+
+    /// Begins with the rejections, if they have followed an outage of server errors without a pause. They are a second fault.
+    fn skip_failures(&mut self, all: &'a [Point]) {
+        let alone: [Bad; 2] = [|point| point.refused, |point| point.turned_away()];
+        let Some(own) = alone.into_iter().find_map(|bad| Self::find(all, bad)) else {
+            return;
+        };
+        let earlier = &self.points[..self.points.len().saturating_sub(own.points.len())];
+        let failed = Sum::of(earlier, |point| point.failed);
+        if failed.seconds >= RECENT_S && 2.0 * failed.bad > Sum::of(earlier, self.bad).bad {
+            self.points = own.points;
+        }
     }
 
     fn before(&self) -> Sum {

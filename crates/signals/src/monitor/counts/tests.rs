@@ -50,9 +50,18 @@ fn confirmed_behind<const N: usize>(
     releases: &[NearbyChange],
     rates: impl Fn(i64) -> [f64; N],
 ) -> Option<(i64, Impact)> {
+    all_confirmed(proxy, seed, releases, rates).next()
+}
+
+fn all_confirmed<const N: usize>(
+    proxy: &str,
+    seed: u64,
+    releases: &[NearbyChange],
+    rates: impl Fn(i64) -> [f64; N],
+) -> impl Iterator<Item = (i64, Impact)> {
     let (mut random, mut counters) = (Noise::new(seed), Counters::default());
     let key = DEPLOYMENT.key("shop", "web");
-    (-RELEASE_S..900).step_by(15).find_map(|now_s| {
+    (-RELEASE_S..900).step_by(15).filter_map(move |now_s| {
         let sorts = [
             Count::Succeeded,
             Count::Rejected,
@@ -165,6 +174,23 @@ fn rejections_count_only_if_they_replace_successes() {
             None
         );
     }
+}
+
+#[test]
+fn rejections_that_follow_server_errors_without_a_pause_have_their_own_onset() {
+    let rates = |second| match second {
+        ..-240 => [2.0, 0.0, 0.0, 0.0],
+        -240..5 => [1.5, 0.0, 0.5, 0.0],
+        5..60 => [1.4, 0.0, 0.2, 0.4],
+        60.. => [1.6, 0.0, 0.0, 0.4],
+    };
+    let dated = (0..SEEDS).filter(|seed| {
+        let releases = release();
+        let mut impacts = all_confirmed("", *seed, &releases, rates);
+        impacts.any(|(_, impact)| impact.rejection.is_some() && impact.since > at(-30))
+    });
+    let dated = dated.count() as u64;
+    assert!(dated >= SEEDS * 9 / 10, "{dated}");
 }
 
 #[test]
