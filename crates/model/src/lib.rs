@@ -28,6 +28,7 @@ pub mod field;
 pub mod figures;
 pub mod finding;
 pub mod git;
+pub mod hash;
 pub mod health;
 pub mod health_check;
 pub mod history;

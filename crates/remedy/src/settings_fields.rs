@@ -3,9 +3,9 @@
 //! It knows no syntax: a line's first word names its setting, and the indentation gives its block. Settings with the same name in
 //! one block are one field.
 
+use regraft_model::hash::hash_of;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 /// The texts of each setting, by a path that begins with a slash.
 pub(crate) type Settings<'a> = BTreeMap<String, Vec<&'a str>>;
@@ -24,7 +24,8 @@ pub(crate) fn settings_of(value: &Value) -> Option<Settings<'_>> {
 
 fn of_file(text: &str) -> Settings<'_> {
     let mut settings = Settings::new();
-    // The lines that the current one may belong to, each with its indentation and the digest of its block.
+    // The lines that the current one may belong to, each with its indentation and the hash of its block. Paths hold hashes, because
+    // a line may be long and contain slashes.
     let mut blocks: Vec<(usize, u64)> = Vec::new();
     for line in text.lines() {
         let setting = line.trim();
@@ -33,10 +34,10 @@ fn of_file(text: &str) -> Settings<'_> {
         }
         let indentation = line.len() - line.trim_start().len();
         blocks.truncate(blocks.partition_point(|(outer, _)| *outer < indentation));
-        let block = blocks.last().map_or(0, |(_, digest)| *digest);
-        let path = format!("/{block:x}/{:x}", digest(&name_of(setting)));
+        let block = blocks.last().map_or(0, |(_, hash)| *hash);
+        let path = format!("/{block:x}/{:x}", hash_of(name_of(setting)));
         settings.entry(path).or_default().push(setting);
-        blocks.push((indentation, digest(&(block, setting))));
+        blocks.push((indentation, hash_of((block, setting))));
     }
     settings
 }
@@ -46,7 +47,7 @@ fn of_arguments(arguments: Vec<&str>) -> Settings<'_> {
     let (mut settings, mut flag) = (Settings::new(), 0);
     for argument in arguments {
         if argument.starts_with('-') {
-            flag = digest(&name_of(argument));
+            flag = hash_of(name_of(argument));
         }
         let path = format!("/{flag:x}");
         settings.entry(path).or_default().push(argument);
@@ -57,11 +58,4 @@ fn of_arguments(arguments: Vec<&str>) -> Settings<'_> {
 fn name_of(setting: &str) -> &str {
     let mut words = setting.split([' ', '\t', '=', ':', '>']);
     words.next().unwrap_or_default()
-}
-
-/// Paths hold digests, because a line may be long and contain slashes.
-fn digest(value: &impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
 }

@@ -4,8 +4,8 @@ use crate::message;
 use crate::view::View;
 use git2::{Commit, DiffFormat, DiffOptions};
 use regraft_model::git::INTENDED_TRAILER;
+use regraft_model::hash::hash_of;
 use std::collections::BTreeSet;
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 /// The lines of a larger file are not compared.
 const MAX_FILE_BYTES: i64 = 1024 * 1024;
@@ -58,11 +58,10 @@ impl View<'_> {
             .diff_tree_to_tree(before.as_ref(), Some(&after), Some(&mut options))?;
         let mut changed = ChangedLines::default();
         diff.print(DiffFormat::Patch, |file, _, line| {
-            let mut hasher = DefaultHasher::new();
-            (file.new_file().path_bytes(), line.content()).hash(&mut hasher);
+            let hash = hash_of((file.new_file().path_bytes(), line.content()));
             match line.origin() {
-                '+' => changed.added.extend([hasher.finish()]),
-                '-' => changed.removed.extend([hasher.finish()]),
+                '+' => changed.added.extend([hash]),
+                '-' => changed.removed.extend([hash]),
                 _ => {}
             }
             true

@@ -11,9 +11,9 @@ use crate::prometheus::{Prometheus, seconds};
 use crate::status::DENIED;
 use http::Uri;
 use regraft_model::checks::{Check, CheckProgram, CheckRun, CheckRuns, CheckTarget};
+use regraft_model::hash::hash_of;
 use regraft_model::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 const PROBE_SUCCESS: &str = "probe_success";
 /// Gatus also has a gauge, but only in newer versions, and a gauge does not show how often a check has run.
@@ -237,7 +237,8 @@ fn probe(mut labels: Labels) -> Check {
         }
         .to_owned(),
         name: told(&name),
-        variant: digest(&labels),
+        // Labels may hold secrets, so a check keeps only their hash.
+        variant: hash_of(&labels),
         targets: specified(&labels).unwrap_or(targets),
     }
 }
@@ -265,7 +266,7 @@ fn gatus_endpoint(labels: &Labels) -> Check {
         program: CheckProgram::Gatus,
         prober: label(labels, "job").to_owned(),
         name: told(format!("{group}/{name}").trim_start_matches('/')),
-        variant: digest(&label(labels, "key")),
+        variant: hash_of(label(labels, "key")),
         targets: specified(labels).unwrap_or(targets),
     }
 }
@@ -312,13 +313,6 @@ fn label<'a>(labels: &'a Labels, name: &str) -> &'a str {
 fn first_label<'a>(labels: &'a Labels, names: &[&str]) -> &'a str {
     let value = names.iter().find_map(|name| labels.get(*name));
     value.map_or("", String::as_str)
-}
-
-/// Labels may hold secrets, so a check keeps only their digest.
-fn digest(value: &impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
 }
 
 #[cfg(test)]

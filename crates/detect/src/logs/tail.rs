@@ -3,9 +3,9 @@
 use super::line::{Line, Severity};
 use super::migration::applies_migration;
 use crate::clues::is_final_line;
+use regraft_model::hash::hash_of;
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{Seconds, Timestamp};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// A program prints the lines of one message within this time.
 const SAME_WRITE_MS: i64 = 50;
@@ -172,7 +172,7 @@ fn checksum(message: &str) -> u64 {
     let words = message
         .split_whitespace()
         .filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-    BuildHasherDefault::<DefaultHasher>::new().hash_one(Vec::from_iter(words.take(3)))
+    hash_of(Vec::from_iter(words.take(3)))
 }
 
 fn is_indented(text: &str) -> bool {

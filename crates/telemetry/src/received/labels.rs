@@ -1,7 +1,7 @@
 //! Labels of a series, as its sender gave them.
 
+use regraft_model::hash::hash_of;
 use std::borrow::Cow;
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 /// Labels of one series. Where two have the same name, the first one counts, and the own ones go before those around them.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ impl<'a> Labels<'a> {
 
     pub(super) fn push(&mut self, name: impl Into<Cow<'a, str>>, value: impl Into<Cow<'a, str>>) {
         let label = (name.into(), value.into());
-        self.digest = self.digest.wrapping_add(digest(&label));
+        self.digest = self.digest.wrapping_add(hash_of(&label));
         self.own.push(label);
     }
 
@@ -47,11 +47,4 @@ impl<'a> Labels<'a> {
     pub(super) fn digest(&self) -> u64 {
         self.digest
     }
-}
-
-/// The same for the same value, in this process.
-pub(super) fn digest(value: &impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
 }

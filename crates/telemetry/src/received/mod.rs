@@ -37,7 +37,8 @@ use crate::names::{CLUSTER_LABELS, MAX_NAMED};
 use crate::range::Range;
 use exponential::Exponential;
 use kind::Place;
-use labels::{Labels, digest};
+use labels::Labels;
+use regraft_model::hash::hash_of;
 use regraft_model::measure::{SCRAPES, Series};
 use regraft_model::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -217,7 +218,7 @@ impl Received {
             return true;
         }
         self.note_cluster(labels, now);
-        let key = digest(&(sender, found.name, labels.digest()));
+        let key = hash_of((sender, found.name, labels.digest()));
         if self.series >= MAX_SERIES && !self.knows(place, key) {
             self.full_at = Some(now);
             return false;
@@ -225,7 +226,7 @@ impl Received {
         let (since, until) = (now.0 - self.keep_ms(), now.0 + self.keep_ms());
         let span = Timestamp(since)..=Timestamp(until);
         let replica = REPLICA_LABELS.map(|label| labels.get(label));
-        let teller = digest(&(sender, replica));
+        let teller = hash_of((sender, replica));
         let namespace = known(&mut self.namespaces, place.namespace);
         let pod = known(&mut namespace.pods, place.pod);
         let told = pod.entry(key).or_insert_with(|| {
