@@ -6,10 +6,11 @@
 use crate::attribution::{CONTROLLER, NAMESPACE, Scope, label_replace, of_pod};
 use crate::family::{Family, REPLICA_LABELS, increase};
 use crate::prometheus::{Prometheus, range_path};
+use crate::proxies::{OwnAnswers, PROXIES};
 use crate::query::{self, OUTCOME, without_duplicates};
 use crate::replicas::{LastAnswers, Question};
 use crate::requesters::PATH;
-use crate::source::{OwnAnswers, PROXIES, Protocol, QUEUES};
+use crate::source::{Protocol, QUEUES};
 use crate::status::DENIED;
 use crate::{Error, Range, answer};
 use regraft_model::measure::{Count, Counted, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};

@@ -30,6 +30,7 @@ mod log_store;
 mod names;
 mod past;
 mod prometheus;
+mod proxies;
 mod query;
 mod range;
 pub mod received;

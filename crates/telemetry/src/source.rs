@@ -1,5 +1,6 @@
 //! The table of instrumentations: who counts requests, under which names, and how a series names its workload.
 
+use crate::proxies::NGINX_REQUESTS;
 use crate::status::{
     CLASSIFICATION, CLIENT_HTTP, GRPC, GRPC_NAMES, HTTP, HTTP_CLASS, ISTIO_HTTP, OTEL_SPAN,
     Outcomes, SPAN,
@@ -188,6 +189,14 @@ pub(crate) const SOURCES: &[Source] = &[
         histogram: "rails_request_duration_seconds",
         ..program("rails_requests_total", &[("status", HTTP)])
     },
+    // A standalone HAProxy. Its frontends also count the answers that no backend gave.
+    Source {
+        only: OWN_HAPROXY_FRONTENDS,
+        namings: &[scraped("")],
+        relayed: None,
+        sees: Sees::Probes(&[]),
+        ..program("haproxy_frontend_http_responses_total", &[("code", HTTP)])
+    },
     // The interceptors of grpc-ecosystem. The duration of a stream is no latency.
     grpc(Source {
         histogram: "grpc_server_handling_seconds",
@@ -325,73 +334,6 @@ pub(crate) const QUEUES: [&str; 11] = [
     "rq_jobs",
 ];
 
-/// How an ingress controller shows the answers that it gives by itself.
-pub(crate) struct OwnAnswers {
-    /// A metric that each of its scrapes has, and the matchers that tell a gateway from a sidecar.
-    pub(crate) heartbeat: &'static str,
-    pub(crate) gateways: &'static str,
-    /// The counter with those answers, the matchers for each sort of them, and its label with the status.
-    pub(crate) requests: &'static str,
-    pub(crate) only: &'static [&'static str],
-    pub(crate) status: &'static str,
-    /// The counter of its services' answers, if the first one has those too.
-    pub(crate) routed: Option<&'static str>,
-    /// The counter of the requests without a route, if the status is only a class, and that class includes them.
-    pub(crate) no_route: Option<&'static str>,
-}
-
-pub(crate) const NGINX_HEARTBEAT: &str = "nginx_ingress_controller_build_info";
-pub(crate) const NGINX_REQUESTS: &str = "nginx_ingress_controller_requests";
-/// The listeners of Envoy Gateway and of Contour.
-const ENVOY_LISTENERS: &str = r#"envoy_http_conn_manager_prefix=~"https?-[0-9]+|ingress_https?","#;
-/// The frontends of the two ingress controllers for HAProxy.
-const HAPROXY_FRONTENDS: &str = r#"proxy=~"(_front_)?https?","#;
-
-pub(crate) const PROXIES: [OwnAnswers; 4] = [
-    OwnAnswers {
-        heartbeat: "traefik_config_reloads_total",
-        gateways: "",
-        requests: "traefik_entrypoint_requests_total",
-        only: &[""],
-        status: "code",
-        routed: Some("traefik_service_requests_total"),
-        no_route: None,
-    },
-    OwnAnswers {
-        heartbeat: NGINX_HEARTBEAT,
-        gateways: "",
-        requests: NGINX_REQUESTS,
-        // An unknown host, which only `--metrics-per-host=false` shows, and an unknown path of a known one. A scrape may fill in
-        // the Service of its target.
-        only: &[
-            r#"ingress="","#,
-            r#"exported_service="",service=~"|.*-controller-metrics","#,
-        ],
-        status: "status",
-        routed: None,
-        no_route: None,
-    },
-    OwnAnswers {
-        heartbeat: "envoy_http_downstream_rq_total",
-        gateways: ENVOY_LISTENERS,
-        requests: "envoy_http_downstream_rq_xx",
-        only: &[ENVOY_LISTENERS],
-        status: "envoy_response_code_class",
-        routed: Some("envoy_cluster_upstream_rq_xx"),
-        no_route: Some("envoy_http_no_route"),
-    },
-    // A request without a route goes to a default backend, which counts its 404.
-    OwnAnswers {
-        heartbeat: "haproxy_frontend_http_requests_total",
-        gateways: HAPROXY_FRONTENDS,
-        requests: "haproxy_frontend_http_responses_total",
-        only: &[HAPROXY_FRONTENDS],
-        status: "code",
-        routed: Some("haproxy_backend_http_responses_total"),
-        no_route: None,
-    },
-];
-
 /// All of them count: a service often has clients of several kinds.
 pub(crate) const CALL_SOURCES: &[CallSource] = &[
     calls(
@@ -496,6 +438,11 @@ const ISTIO: Source = proxy(
         ("response_code", ISTIO_HTTP),
         ("grpc_response_status", GRPC),
     ],
+);
+/// All but the frontends of the ingress controllers for HAProxy, whose errors belong to their backends, and those for monitoring.
+const OWN_HAPROXY_FRONTENDS: &str = concat!(
+    r#"proxy!="http",proxy!="https",proxy!="_front_http",proxy!="_front_https","#,
+    r#"proxy!="stats",proxy!="metrics",proxy!="prometheus",proxy!="healthz","#,
 );
 const STATUS_LABELS: Outcomes = &[("code", HTTP), ("status", HTTP), ("status_code", HTTP)];
 /// `NAMESPACE-SERVICE-PORT@PROVIDER`, or `NAMESPACE-ROUTE-DIGEST` for an IngressRoute, or `httproute-NAMESPACE-ROUTE-gw-…`.

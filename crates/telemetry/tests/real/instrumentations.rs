@@ -56,6 +56,9 @@ mlflow_http_request_total | namespace=shop,pod=mlflow-1-a | status=200 | status=
 loki_request_duration_seconds_count | namespace=shop,pod=loki-1-a | status_code=200 | status_code=500 | loki_request_duration_seconds s
 rails_requests_total | namespace=shop,pod=rails-1-a | status=200 | status=500 | rails_request_duration_seconds s
 haproxy_backend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=shop_svc_haproxy_http | code=2xx | code=5xx | none
+haproxy_frontend_http_responses_total | namespace=shop,pod=balancer-1-a,proxy=main | code=2xx | code=5xx | none
+haproxy_frontend_http_responses_total | namespace=shop,pod=balancer-1-a,proxy=stats | code=2xx | code=5xx | none
+haproxy_frontend_http_responses_total | namespace=shop,pod=controller-1-a,proxy=https | code=2xx | code=5xx | none
 billing_api_requests_total | namespace=shop,pod=billing-1-a | status=200 | status=500 | none
 mailer_requests_total | namespace=shop,pod=caller-1-a | status=sent | status=bounced | none
 promhttp_metric_handler_requests_total | namespace=shop,pod=caller-1-a | code=200 | code=500 | none
@@ -325,6 +328,7 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     let client = store.client();
     insta::assert_snapshot!(store.read(&client), @r"
     shop azure-1: errors 2.00, latency 0.55, requests 20.00
+    shop balancer-1: errors 2.00, requests 20.00
     shop beyla-1: errors 2.00, latency 0.55, requests 20.00
     shop billing-1: errors 2.00, requests 20.00
     shop boot-1: errors 2.00, latency 0.55, requests 20.00
