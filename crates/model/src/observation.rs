@@ -40,7 +40,7 @@ observations! {
         AtRoute:                   Odds(24.0),  "it changed the route to {origin}";
         AtStarvedCallee:           Odds(16.0),  "it changed {it}, which the requests of {origin} no longer reach";
         AtCallee:                  Odds(12.0),  "it changed {it}, which {origin} calls";
-        AtProxy:                   Odds(12.0),  "it changed the proxy, which no longer forwards requests to {origin}";
+        AtProxy:                   Odds(12.0),  "it changed the proxy, which now fails to forward requests to {origin}";
         AtDependency:              Odds(10.0),  "it changed {it}, which {origin} depends on";
         AtCalleeSettings:          Odds(10.0),  "it changed the settings of {it}, which {origin} calls";
         AtQueueUser:               Odds(6.0),   "it changed {it}, which shares a queue with {origin}";

@@ -408,7 +408,7 @@ impl Follower {
                 scene.unit.tool, scene.unit.key
             ),
             None => format!(
-                "regraft has not read the branch {} of {repository}; check that it is not a tag, and see the leader's log",
+                "regraft has not read the branch {} of {repository} yet; if this lasts, check that it is not a tag, and see the leader's log",
                 place.origin.reference
             ),
         }

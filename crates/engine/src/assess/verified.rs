@@ -206,14 +206,17 @@ fn watched_for(target: Target<'_>, status: &TargetStatus, policy: &Policy) -> Se
 /// Whether a target's users suffer, or those of a service that its changes may have broken.
 fn is_in_doubt(target: Target<'_>, status: &TargetStatus) -> bool {
     let key = &status.key;
+    let changes = || status.traffic.unverified();
+    // A first revision and regraft's own commits have no recorded changes.
+    let [verified, applied] =
+        [&status.verified, &status.applied].map(|inputs| inputs.as_ref().map(|it| &it.tree));
+    let is_new = verified != applied || changes().next().is_some();
     let outages = target.state.outages.iter();
     outages
-        .filter(|outage| outage.cluster == key.cluster)
+        .filter(|outage| is_new && outage.cluster == key.cluster)
         .any(|outage| {
-            let mut changes = status.traffic.unverified();
-            changes.any(|change| {
-                outage.casts_doubt_on(&key.application) || outage.is_unexplained_after(change)
-            })
+            outage.casts_doubt_on(&key.application)
+                || changes().any(|change| outage.is_unexplained_after(change))
         })
 }
 

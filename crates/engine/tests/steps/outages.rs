@@ -297,6 +297,15 @@ fn a_revert_that_does_not_help_is_taken_back_and_a_page_follows() {
         "NothingHelped: shop/cart in eu",
     );
     insta::assert_snapshot!(shop.git.requests[1].message);
+
+    let is_verified = |shop: &Storefront| {
+        let key = regraft_model::TargetKey::new(&"cart".into(), &"eu".into());
+        let status = shop.view().statuses[&key].clone();
+        status.verified.map(|it| it.tree) == status.applied.map(|it| it.tree)
+    };
+    assert!(!is_verified(&shop), "its requests still fail");
+    shop.locked.clear();
+    shop.seconds_until(is_verified);
 }
 
 #[test]

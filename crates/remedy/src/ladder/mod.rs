@@ -46,7 +46,7 @@ pub(crate) fn decide(
     results.push(guards::metrics(case, class));
     results.push(guards::storm(case));
     if !guards::all_pass(&results) {
-        return without_alternatives(held_back(results));
+        return unless_outage_has_paged(case, class, without_alternatives(held_back(results)));
     }
     let run = |draft| without_alternatives(run_draft(case, draft, results.clone()));
     let decisions: Vec<Decision> = match class.issue() {

@@ -20,7 +20,7 @@ use regraft_model::{
     Finding, Incident, Mode, Phase, Plan, Seconds, SignalClass, StepReason, Timestamp, Trouble,
 };
 use regraft_remedy::account::{self, Tense};
-use regraft_remedy::{Outage, is_covered, people_know, suspect_url};
+use regraft_remedy::{Outage, Recovery, is_covered, people_know, recovery, suspect_url};
 use regraft_state::command::Transition;
 
 /// How long a confirmed failure may go without a repair or a page. The rest of a minute is for the page's way.
@@ -92,9 +92,15 @@ impl Remediation {
                         origin.impact.evidence
                     )
                 });
+                let verdict = if is_unrelieved {
+                    "the repair is in effect but has not helped, and "
+                } else {
+                    ""
+                };
+                let origin = origin.unwrap_or_default();
                 step.wait_for(
                     "its result",
-                    format!("users are still affected{}", origin.unwrap_or_default()),
+                    format!("{verdict}users are still affected{origin}"),
                 )
             }
             _ => step.wait_for(
@@ -318,7 +324,14 @@ fn with_impact(facts: Facts<'_>, incident: &Incident, plan: Option<&Plan>, news:
         parts.push(format!("{clause} in {}.", failing.cluster));
     }
     // After a repair, the incident's evidence may be out of date, and the news has the current state.
-    let tense = if incident.repairs().next().is_some() {
+    let mut outages = incident.outages();
+    let goes_on = outages.any(|(cluster, blame)| {
+        matches!(
+            recovery(&facts.state.statuses, cluster, blame),
+            Recovery::None(_)
+        )
+    });
+    let tense = if incident.repairs().next().is_some() && !goes_on {
         Tense::Past
     } else {
         Tense::Present

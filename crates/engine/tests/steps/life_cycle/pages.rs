@@ -73,6 +73,10 @@ fn a_revert_that_brings_no_relief_pages_within_two_minutes_and_one_that_does_pag
         assert_eq!(shop.pages.is_empty(), is_cause, "{:?}", shop.pages);
         shop.pass(1500);
         assert_eq!(shop.pages.len(), usize::from(!is_cause), "{:?}", shop.pages);
+        for (_, page) in &shop.pages {
+            assert_contains(page, "are failing in eu");
+            assert_contains(page, "the repair is in effect but has not helped");
+        }
     }
 }
 

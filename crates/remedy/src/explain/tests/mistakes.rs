@@ -140,6 +140,20 @@ fn a_slow_restart_is_to_blame_if_the_calls_of_another_service_to_it_fail() {
 }
 
 #[test]
+fn a_slow_restart_with_new_settings_is_to_blame() {
+    let fleet = Fleet::default().with("eu", "web>db").counted("web");
+    let mut fleet = fleet.rolled_out("db", [-9, -9, 30]);
+    fleet.check(&["web: propose db"]);
+    let changes = &mut fleet.status("eu", "db").traffic.changes;
+    changes.push(ObjectChange {
+        object: key("", "ConfigMap", "shop"),
+        ..changes[0].clone()
+    });
+    fleet.service("eu", "db").reads = ["ConfigMap/x".to_owned()].into();
+    fleet.check(&["web: revert db"]);
+}
+
+#[test]
 fn a_cache_has_hidden_a_fault_whose_failures_cost_the_origin_no_successes() {
     for (successes, expected) in [(100, "api+web: revert api"), (80, "api+web: propose api")] {
         let mut fleet = shop()
