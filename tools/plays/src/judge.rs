@@ -50,13 +50,13 @@ struct Judge<'a> {
     taken: Taken,
 }
 
-pub(crate) fn play(site: &Site<'_>, kind: Kind, seed: u64) -> Result<Option<Reaction>> {
+pub(crate) fn play(site: &Site<'_>, name: &str, kind: Kind, seed: u64) -> Result<Option<Reaction>> {
     let regraft = site.regraft.as_ref().context("no member runs")?;
     let script = Script::draw(site, kind, seed)?;
     let mut judge = Judge {
         site,
         regraft,
-        name: format!("{}-{seed} ({kind:?})", site.catalogue.name),
+        name: format!("{name} ({kind:?})"),
         taken: Taken::default(),
     };
     judge.play(kind, &script).with_context(|| {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use regraft_plays::{Kind, Recording, recordings};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::Options;
 use crate::catalogue::Catalogue;
@@ -21,49 +21,67 @@ struct Play {
     seed: u64,
 }
 
+/// None if the play has failed. A play that has passed has a reaction if its commit was harmful.
+type PlayResult = Option<Option<Reaction>>;
+
 pub(crate) fn play_all(options: &Options, dir: &Path) -> Result<()> {
     let plays = if options.kinds.is_empty() {
         recorded(options)?
     } else {
         drawn(options)?
     };
-    let stage = Stage::start(dir, plays.len())?;
-    let policy = match &options.confirm_for {
-        Some(time) => json!({"mode": "auto", "confirmFor": time}),
-        None => json!({"mode": "auto"}),
-    };
-    let deployer = if options.argo_cd {
-        Deployer::Alongside(&policy)
-    } else {
-        Deployer::Healing(&policy)
-    };
+    let policies = policies(options);
+    let count = plays.len() * policies.len();
+    let stage = Stage::start(dir, count)?;
     let work = |number: usize| {
-        let Play { stack, kind, seed } = &plays[number];
+        let Play { stack, kind, seed } = &plays[number % plays.len()];
+        let policy = &policies[number / plays.len()];
+        let deployer = if options.argo_cd {
+            Deployer::Alongside(policy)
+        } else {
+            Deployer::Healing(policy)
+        };
+        let name = format!("{stack}-{seed} on site {number}");
         let site = Site::start(&stage, number, stack, deployer);
-        site.and_then(|site| judge::play(&site, *kind, *seed))
-            .inspect_err(|error| println!("{stack}-{seed} on site {number}: {error:#}"))
+        site.and_then(|site| judge::play(&site, &name, *kind, *seed))
+            .inspect_err(|error| println!("{name}: {error:#}"))
     };
-    let passed: Vec<Option<Reaction>> = std::thread::scope(|scope| {
-        let threads = (0..plays.len()).map(|number| scope.spawn(move || work(number)));
+    let results: Vec<PlayResult> = std::thread::scope(|scope| {
+        let threads = (0..count).map(|number| scope.spawn(move || work(number)));
         let threads = Vec::from_iter(threads).into_iter();
-        threads
-            .filter_map(|thread| thread.join().ok()?.ok())
-            .collect()
+        threads.map(|thread| thread.join().ok()?.ok()).collect()
     });
-    let failed = plays.len() - passed.len();
-    let mut reactions: Vec<_> = passed.into_iter().flatten().collect();
+    for (policy, results) in policies.iter().zip(results.chunks(plays.len())) {
+        println!("with the Policy {policy}:");
+        print_score(results);
+    }
+    let failed = results.iter().filter(|result| result.is_none()).count();
+    ensure!(failed == 0, "{failed} of {count} plays failed");
+    Ok(())
+}
+
+/// The `spec` of each Policy that the plays run with.
+fn policies(options: &Options) -> Vec<Value> {
+    if options.confirm_for.is_empty() {
+        return vec![json!({"mode": "auto"})];
+    }
+    let policy = |time| json!({"mode": "auto", "confirmFor": time});
+    options.confirm_for.iter().map(policy).collect()
+}
+
+fn print_score(results: &[PlayResult]) {
+    let failed = results.iter().filter(|result| result.is_none()).count();
+    let mut reactions: Vec<_> = results.iter().flatten().flatten().collect();
     reactions.sort_by_key(|reaction| reaction.after_s);
     let pushed = reactions.iter().filter(|reaction| reaction.is_pushed);
-    println!("{} of {} reverts pushed", pushed.count(), reactions.len());
+    println!("  {} of {} reverts pushed", pushed.count(), reactions.len());
     // A failed play counts as the slowest.
     if let Some(median) = reactions.get((reactions.len() + failed) / 2) {
         println!(
-            "first failed visit to the commit: median {} s",
+            "  first failed visit to the commit: median {} s",
             median.after_s
         );
     }
-    ensure!(failed == 0, "{failed} of {} plays failed", plays.len());
-    Ok(())
 }
 
 /// One harmful recording for each job, in the order of their seeds.

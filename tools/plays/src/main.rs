@@ -78,9 +78,9 @@ struct Options {
     /// Let Argo CD deploy the live plays
     #[arg(long, requires = "live")]
     argo_cd: bool,
-    /// The Policy's `confirmFor` in live plays [default: regraft's]
-    #[arg(long, requires = "live")]
-    confirm_for: Option<String>,
+    /// The Policy's `confirmFor` in live plays; several are played side by side [default: regraft's]
+    #[arg(long, requires = "live", value_delimiter = ',')]
+    confirm_for: Vec<String>,
     /// Play nothing: keep the cluster for so many minutes, or until the folder's file `env.sh` is removed
     #[arg(long, value_name = "MINUTES", conflicts_with = "live")]
     hold: Option<u16>,
