@@ -285,6 +285,19 @@ impl Counters {
     }
 }
 
+/// Adds the refusals beside server errors to their share, because users suffer from both.
+fn with_refusals(mut impact: Impact, declines: &[Decline]) -> Impact {
+    let has_both = |decline: &&Decline| {
+        matches!(decline.shape, Shape::Rejections { are_refusals, .. } if are_refusals)
+            && decline.share > f64::from(impact.size)
+    };
+    let are_server_errors = impact.kind == ImpactKind::Errors && impact.rejection.is_none();
+    if let Some(both) = declines.iter().find(has_both).filter(|_| are_server_errors) {
+        (impact.size, impact.evidence) = (both.share.into(), both.evidence.clone());
+    }
+    impact
+}
+
 fn without_hash(controller: &str) -> &str {
     split_hash(controller).map_or(controller, |(name, _)| name)
 }
@@ -416,6 +429,7 @@ impl Track {
         });
         // Of two equals the first counts: a server's error says more than a rejection.
         let found = impacts.rev().max_by_key(Impact::precedence);
+        let found = found.map(|found| with_refusals(found, &declines));
         self.impact = found.or_else(|| {
             context
                 .blamed

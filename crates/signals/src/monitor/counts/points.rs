@@ -160,6 +160,10 @@ impl Point {
         self.succeeded > 0.0
     }
 
+    fn has_answers(&self) -> bool {
+        self.succeeded + self.failed + self.rejected + self.redirected > 0.0
+    }
+
     pub(super) fn turned_away(self) -> f32 {
         self.rejected + self.redirected + self.unrouted
     }
@@ -212,8 +216,10 @@ impl Sum {
     }
 }
 
+/// The time before a service's first answer is no part of its baseline. A proxy is scraped before its services get requests.
 pub(super) fn baseline(before: &[Point]) -> Option<&[Point]> {
-    Some(newest(before, BASELINE_S))
+    let first = before.iter().position(Point::has_answers).unwrap_or(0);
+    Some(newest(&before[first..], BASELINE_S))
         .filter(|points| Sum::of(points, |_| 0.0).seconds >= MIN_BASELINE_S)
 }
 

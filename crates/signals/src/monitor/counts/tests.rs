@@ -177,6 +177,28 @@ fn rejections_count_only_if_they_replace_successes() {
 }
 
 #[test]
+fn the_share_of_server_errors_includes_the_refusals_beside_them() {
+    let rates = from(5, [20.0, 0.0, 0.0, 0.0], [8.0, 0.0, 6.0, 6.0]);
+    for seed in 0..SEEDS {
+        let (_, impact) = confirmed(seed, &release(), &rates).unwrap();
+        let share = f64::from(impact.size);
+        assert!((0.55..0.65).contains(&share), "{seed}: {share}");
+    }
+}
+
+#[test]
+fn the_silence_before_the_first_request_hides_no_rejections() {
+    let rates = |second| match second {
+        ..-300 => [0.0; 4],
+        -300..5 => [10.0, 0.0, 0.0, 0.0],
+        5.. => [8.5, 0.0, 0.0, 1.5],
+    };
+    for seed in 0..SEEDS {
+        assert!(confirmed(seed, &release(), rates).is_some(), "{seed}");
+    }
+}
+
+#[test]
 fn rejections_that_follow_server_errors_without_a_pause_have_their_own_onset() {
     let rates = |second| match second {
         ..-240 => [2.0, 0.0, 0.0, 0.0],

@@ -67,9 +67,10 @@ impl Hours {
         Some(*median)
     }
 
-    /// The highest hourly mean. The current hour counts only if it is the first.
+    /// The highest hourly mean. The current hour counts only until a whole one is known: the first may have only the minutes in
+    /// which the traffic began.
     pub(super) fn peak(&self) -> Option<f64> {
-        let earlier = self.0.iter().take(self.0.len().saturating_sub(1).max(1));
+        let earlier = self.0.iter().take(self.0.len().saturating_sub(1).max(2));
         earlier.map(|hour| hour.mean).reduce(f64::max)
     }
 
@@ -133,4 +134,22 @@ impl Recurring {
 
 fn slot(at: Timestamp) -> i64 {
     at.0.div_euclid(SLOT_MS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_current_hour_counts_for_the_peak_until_a_whole_one_is_known() {
+        let mut hours = Hours::default();
+        let mut peak_after = |minute: i64, requests| {
+            let at = Timestamp(minute * 60_000);
+            hours.learn(Indicator::LostTraffic, at, requests, 1.0);
+            hours.peak()
+        };
+        assert_eq!(peak_after(59, 0.5), Some(0.5));
+        assert_eq!(peak_after(61, 2.0), Some(2.0));
+        assert_eq!(peak_after(121, 9.0), Some(2.0));
+    }
 }
