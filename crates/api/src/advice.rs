@@ -54,6 +54,9 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
     if is_changed_outside_git(incident) {
         return "undo the change that was made outside Git; regraft cannot revert it.".to_owned();
     }
+    if do_callers_keep_address(incident) {
+        return "restart the callers, so that they look up the address of the new pod.".to_owned();
+    }
     if incident.ended_for(regraft_remedy::HOOK_FAILED) {
         let mut hooks = incident
             .targets
@@ -132,6 +135,12 @@ fn way_back(incident: &Incident) -> String {
 /// Whether the failure followed a change that came from no commit.
 pub(crate) fn is_changed_outside_git(incident: &Incident) -> bool {
     incident.ended_for(regraft_remedy::CHANGED_OUTSIDE_GIT)
+}
+
+/// Whether the incident has ended with a release as its best suspect, whose new pods no request reaches.
+pub(crate) fn do_callers_keep_address(incident: &Incident) -> bool {
+    let outcome = incident.outcome.as_ref();
+    outcome.is_some_and(|outcome| regraft_model::Observation::KeepsAddress.is_in(&outcome.message))
 }
 
 const fn for_cause(cause: Cause) -> Option<&'static str> {

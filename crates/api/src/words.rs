@@ -165,6 +165,13 @@ pub fn next(document: &IncidentDocument) -> String {
             "regraft will decide again when something changes, or give up at {}",
             utc(incident.deadline)
         ),
+        Phase::Planned | Phase::Locked if regraft_model::waiting::is_blocked(incident) => format!(
+            "regraft will commit the repair as soon as it can. Commit a fix if that is too late, or stop the repair with \
+             `regraft veto {id} --reason WHY`"
+        ),
+        _ if regraft_model::waiting::has_not_helped(incident) => {
+            "look for another cause now. regraft keeps checking the repair, and may undo it.".to_owned()
+        }
         Phase::Planned | Phase::Locked => {
             format!("regraft is about to commit the repair; to stop it, run `regraft veto {id} --reason WHY`")
         }

@@ -217,6 +217,13 @@ impl Observation {
         TABLE[self as usize].2.replace("{it}", subject)
     }
 
+    /// Whether a text has its sentence, about any subject.
+    #[must_use]
+    pub fn is_in(self, text: &str) -> bool {
+        let mut parts = TABLE[self as usize].2.split("{it}");
+        parts.all(|part| text.contains(part))
+    }
+
     /// The clue about a cause as a whole, with the table's sentence.
     #[must_use]
     pub fn about(self, cause: Cause) -> Clue {

@@ -25,6 +25,9 @@ pub const MAX_ARRIVAL: Seconds = Seconds(24 * 3600);
 /// within ten minutes of its beginning.
 pub const MAX_SUFFERING: Seconds = Seconds(8 * 60);
 
+/// The words with which an incident records that its repair has brought no relief.
+pub const NOT_HELPED: &str = "the repair is in effect but has not helped";
+
 /// When an incident times out. That is later than [`Incident::deadline`] during and after a silence or a storm, after an
 /// approval, and for a repair that arrives late.
 #[must_use]
@@ -117,6 +120,12 @@ pub fn standing_page(incident: &Incident) -> Option<&Step> {
 #[must_use]
 pub fn awaits_effect(incident: &Incident) -> bool {
     holds_repair(incident, NotInEffect) || is_stalled(incident)
+}
+
+/// Whether users fail as before although the committed repair is in effect.
+#[must_use]
+pub fn has_not_helped(incident: &Incident) -> bool {
+    incident.phase == Phase::Committed && incident.waits_for.contains(NOT_HELPED)
 }
 
 /// Whether a committed repair waits for a person. It then counts against no other repair.

@@ -1,8 +1,10 @@
 //! Why an incident matters and what caused it, in the order in which an on-call engineer asks.
 
+use super::sentences::is_step_back;
 use crate::incident::{CommitDocument, IncidentDocument};
 use regraft_model::diagnosis::Hypothesis;
 use regraft_model::plan::{Answer, Guard};
+use regraft_model::waiting::has_not_helped;
 use regraft_model::{Cause, Incident, SignalClass};
 use regraft_remedy::account::{self, Tense, listed, sentence};
 use schemars::JsonSchema;
@@ -69,8 +71,10 @@ impl Account {
                 ..Self::default()
             };
         }
-        let is_ongoing =
-            document.unresolved.is_some() || (incident.is_open() && incident.committed.is_none());
+        let is_unrepaired = incident.committed.is_none()
+            || has_not_helped(incident)
+            || (is_step_back(incident) && !incident.was_made_worse());
+        let is_ongoing = document.unresolved.is_some() || (incident.is_open() && is_unrepaired);
         let tense = if is_ongoing {
             Tense::Present
         } else {
@@ -158,6 +162,10 @@ fn cause(
     let is_explained = crate::advice::is_changed_outside_git(incident);
     let is_hook = incident.ended_for(regraft_remedy::HOOK_FAILED);
     match (suspects, hypothesis) {
+        ([_, ..], _) if has_not_helped(incident) => {
+            let changes = listed(suspects.iter().map(CommitDocument::in_words));
+            format!("regraft suspected {changes}, but the cause is probably another one.")
+        }
         ([one], _) => format!("The likely cause is {}.", one.in_words()),
         ([_, ..], _) => {
             let changes = listed(suspects.iter().map(CommitDocument::in_words));
@@ -166,6 +174,10 @@ fn cause(
         ([], _) if is_explained => String::new(),
         ([], Some(hypothesis)) if hypothesis.cause != Cause::Change => {
             account::likely_cause(hypothesis)
+        }
+        ([], None) if crate::advice::do_callers_keep_address(incident) => {
+            "The callers probably still use the address of a pod that a release has replaced."
+                .to_owned()
         }
         ([], None) if incident.diagnosis.is_some() && !is_hook && !is_routine(incident) => {
             "The cause is unknown.".to_owned()

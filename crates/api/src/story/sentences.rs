@@ -9,7 +9,7 @@ use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::text::quoted;
-use regraft_model::waiting::{awaits_effect, is_blocked, is_silenced};
+use regraft_model::waiting::{awaits_effect, has_not_helped, is_blocked, is_silenced};
 use regraft_remedy::account::{class_name, listed};
 
 pub(super) fn title(incident: &Incident, clusters: &[ClusterName]) -> String {
@@ -40,7 +40,7 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
     let is_shadow = plan.is_some_and(|plan| plan.delivery == Delivery::Observe);
     let is_victim = incident.ended_for(regraft_remedy::ALREADY_PAGED);
     let has_tried = !incident.attempts.is_empty();
-    let is_step_back = has_tried && plan.is_some_and(|it| it.action.remedy().is_none());
+    let is_step_back = is_step_back(incident);
     match (incident.phase, outcome) {
         (_, Some(OutcomeKind::Verified | OutcomeKind::Unverified)) if incident.is_vetoed() => {
             format!("regraft {done}, and someone vetoed that")
@@ -90,6 +90,7 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         (_, Some(OutcomeKind::Expired)) => format!("regraft found no repair for {name} in time"),
         (Phase::Committed, None) if is_step_back => format!("regraft {done}, which did not help"),
+        _ if has_not_helped(incident) => format!("regraft {done}, but that has not helped"),
         (Phase::Committed, None) if is_blocked(incident) => {
             format!("regraft {done}, but {name} is not healthy yet")
         }
@@ -106,6 +107,9 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         (_, None) if is_shadow && !incident.is_approved() => {
             format!("regraft would {to_do}, but is in observe mode")
         }
+        (Phase::Planned | Phase::Locked, None) if is_blocked(incident) => {
+            format!("{name} is failing, and regraft is waiting to {to_do}")
+        }
         (Phase::Planned | Phase::Locked, None) => format!("regraft is about to {to_do}"),
         (Phase::Open, None) if incident.request.is_some() => {
             format!("regraft is about to roll back {name}")
@@ -118,6 +122,12 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         (Phase::Open | Phase::Ended, None) => format!("regraft is investigating {name}"),
     }
+}
+
+/// Whether the newest plan undoes an earlier repair.
+pub(super) fn is_step_back(incident: &Incident) -> bool {
+    let plan = incident.plan.as_ref();
+    !incident.attempts.is_empty() && plan.is_some_and(|plan| plan.action.remedy().is_none())
 }
 
 /// What follows the headline of an unresolved incident. An escalation says by itself that it is not over.

@@ -7,7 +7,8 @@ mod score;
 
 use regraft_api::{IncidentDocument, Severity, Story};
 use regraft_model::plan::Action;
-use regraft_model::{Class, ObjectKey, Signal, SignalClass, Timestamp};
+use regraft_model::waiting::NOT_HELPED;
+use regraft_model::{Class, ObjectKey, Observation, Signal, SignalClass, Timestamp};
 use serde_json::{Value, json};
 
 /// The message of a plan that version 0.2 stored.
@@ -127,6 +128,38 @@ fn a_rollback_says_why_who_decided_and_how_to_forbid_it() {
     );
     let unread = story(&[("suspects", json!([]))]);
     assert!(unread.why.ends_with("The likely cause is commit bbbbbbbb."));
+}
+
+#[test]
+fn a_repair_that_has_not_helped_leaves_the_failure_in_the_present_and_asks_for_another_cause() {
+    let wait = format!("its result, because {NOT_HELPED}");
+    let told = story(&[("incident.waitsFor", json!(wait))]);
+    assert_eq!(
+        told.headline,
+        "regraft rolled back shop, but that has not helped"
+    );
+    assert_eq!(
+        told.why,
+        "The pods of cart and web are unable to pull their image in eu and us, since 1970-01-01 00:00:05 UTC. \
+         regraft suspected commit bbbbbbbb (\"Ship 2.0\") by alice, but the cause is probably another one."
+    );
+    assert!(told.next.starts_with("look for another cause now."));
+}
+
+#[test]
+fn callers_that_keep_an_old_address_are_the_cause_and_need_a_restart() {
+    let message = Observation::KeepsAddress.sentence("shop/web");
+    let told = story(&[
+        ("incident.phase", json!("Ended")),
+        (
+            "incident.outcome",
+            json!({"kind": "Escalated", "message": message}),
+        ),
+        ("incident.plan", Value::Null),
+        ("incident.committed", Value::Null),
+    ]);
+    assert!(told.account.cause.contains("still use the address"));
+    assert!(told.next.starts_with("restart the callers"));
 }
 
 #[test]

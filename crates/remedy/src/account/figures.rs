@@ -58,10 +58,10 @@ impl<'a> Reading<'a> {
 
 /// The share of requests that fail or are rejected, if an impact of errors has measured one.
 pub(super) fn failed_share(impact: &Impact) -> Option<String> {
-    match Reading::parse(&impact.evidence) {
-        Some(reading) if reading.measure == Measure::FailedRequests => {
-            Some(reading.after.to_owned())
-        }
+    // A first release has no usual share.
+    let now = impact.evidence.split(", usually ").next()?;
+    match now.strip_suffix(" of requests fail") {
+        Some(share) if !share.contains(' ') => Some(share.to_owned()),
         _ => {
             let size = f64::from(impact.size);
             (impact.not_before.is_some() && size > 0.0).then(|| percent(size))
@@ -121,4 +121,20 @@ pub fn figures(incident: &Incident) -> Vec<Figure> {
     }
     figures.truncate(MAX_FIGURES);
     figures
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::Timestamp;
+    use regraft_model::impact::ImpactKind;
+
+    #[test]
+    fn a_failed_share_needs_no_usual_one() {
+        for evidence in ["35% of requests fail", "35% of requests fail, usually 0%"] {
+            let (kind, stage) = (ImpactKind::Errors, ImpactStage::Confirmed);
+            let impact = Impact::new(kind, stage, Timestamp(0), evidence.to_owned());
+            assert_eq!(failed_share(&impact).as_deref(), Some("35%"));
+        }
+    }
 }

@@ -14,7 +14,7 @@ use crate::assess::recovered_since;
 use crate::{Bug, Facts, Level, Outbox};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{
-    MAX_SUFFERING, can_page, intended_until, is_blocked, is_silenced, standing_page,
+    MAX_SUFFERING, NOT_HELPED, can_page, intended_until, is_blocked, is_silenced, standing_page,
 };
 use regraft_model::{
     Finding, Incident, Mode, Phase, Plan, Seconds, SignalClass, StepReason, Timestamp, Trouble,
@@ -93,9 +93,9 @@ impl Remediation {
                     )
                 });
                 let verdict = if is_unrelieved {
-                    "the repair is in effect but has not helped, and "
+                    format!("{NOT_HELPED}, and ")
                 } else {
-                    ""
+                    String::new()
                 };
                 let origin = origin.unwrap_or_default();
                 step.wait_for(

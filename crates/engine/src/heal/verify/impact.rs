@@ -30,7 +30,10 @@ impl Verifier<'_> {
         };
         let is_due = self.incident.outages().all(|(cluster, blame)| {
             let lag = self.time_to_show_relief(cluster, &blame.impact);
-            self.now >= since.plus(time_to_take_effect(blame, since)).plus(lag)
+            self.now
+                >= since
+                    .plus(likely_time_to_take_effect(blame, since))
+                    .plus(lag)
         });
         let mut recoveries = self.step.recoveries().peekable();
         let has_same_impact = recoveries.peek().is_some()
@@ -138,6 +141,16 @@ pub(super) fn time_to_take_effect(blame: &Blame, applied_at: Timestamp) -> Secon
     delays.max().unwrap_or_default()
 }
 
+/// The same for a page, which needs no proof. New pods read their settings as they start.
+fn likely_time_to_take_effect(blame: &Blame, applied_at: Timestamp) -> Seconds {
+    let mut others = blame.clone();
+    let mut objects = blame.objects.iter();
+    if objects.any(|object| object.workload_kind().is_long_running()) {
+        others.objects.retain(|object| !object.holds_settings());
+    }
+    time_to_take_effect(&others, applied_at)
+}
+
 fn time_to_reach_pods(object: &ObjectKey, failed_for: Seconds) -> Seconds {
     /// The longest pause of a controller whose pods are refused.
     const MAX_BACKOFF: Seconds = Seconds(1000);
@@ -148,5 +161,31 @@ fn time_to_reach_pods(object: &ObjectKey, failed_for: Seconds) -> Seconds {
             failed_for.min(MAX_BACKOFF)
         }
         _ => Seconds(0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::workload::DEPLOYMENT;
+    use serde_json::json;
+
+    #[test]
+    fn a_page_waits_for_new_settings_only_if_the_old_pods_stay() {
+        let web = DEPLOYMENT.key("shop", "web");
+        let settings = ObjectKey {
+            group: String::new(),
+            kind: "ConfigMap".to_owned(),
+            ..web.clone()
+        };
+        let (at, stage) = (Timestamp(0), ImpactStage::Confirmed);
+        let impact = Impact::new(ImpactKind::Errors, stage, at, String::new());
+        let delay = |objects: &[&ObjectKey]| {
+            let blame =
+                json!({"origin": web, "application": "shop", "impact": impact, "objects": objects});
+            likely_time_to_take_effect(&serde_json::from_value(blame).unwrap(), at)
+        };
+        assert_eq!(delay(&[&settings]), MOUNT_DELAY);
+        assert_eq!(delay(&[&settings, &web]), Seconds(0));
     }
 }
