@@ -109,7 +109,7 @@ impl Situation {
                 .map(|found| filled(found, first, &period))
                 .unwrap_or_default(),
             can_do_now: (incident.is_observed() && !incident.is_approved())
-                || (can_retry && incident.plans_an_edit()),
+                || (can_retry && has_plan_to_retry(incident)),
             can_retry,
             can_roll_back: is_live
                 && !is_being_repaired(incident)
@@ -119,6 +119,13 @@ impl Situation {
             impact,
         }
     }
+}
+
+/// Whether a retry would commit a repair that regraft still stands by.
+pub(crate) fn has_plan_to_retry(incident: &Incident) -> bool {
+    incident.can_be_retried()
+        && incident.plans_an_edit()
+        && regraft_model::waiting::withdrawal(incident).is_none()
 }
 
 fn is_being_repaired(incident: &Incident) -> bool {

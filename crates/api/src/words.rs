@@ -203,7 +203,7 @@ fn after_end(document: &IncidentDocument) -> String {
                 .map(|step| format!("{}.", quoted(&step.message)))
                 .unwrap_or_default()
         }
-        (_, Some(_), None) if incident.can_be_retried() && incident.plans_an_edit() => {
+        (_, Some(_), None) if crate::situation::has_plan_to_retry(incident) => {
             let hash = incident.plan.iter().flat_map(|plan| plan.diff_hash.chars());
             let hash = String::from_iter(hash.take(crate::HASH_CHARS_SHOWN));
             format!(

@@ -12,6 +12,9 @@ const SLOW_RECONNECT: Seconds = Seconds(75);
 /// Restarts delay the response to an outage by no more than this time from its onset, however often pods come and go.
 pub const LONGEST: Seconds = Seconds(SLOW_START.0 + SLOW_RECONNECT.0);
 
+/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
+pub const LONGEST_BACK_OFF: Seconds = Seconds(330);
+
 /// How long pods may be unready without any other sign of a failure. It is never shorter than `confirmFor`.
 #[must_use]
 pub fn start_time(confirm_for: Seconds) -> Seconds {

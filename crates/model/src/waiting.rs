@@ -28,6 +28,9 @@ pub const MAX_SUFFERING: Seconds = Seconds(8 * 60);
 /// The words with which an incident records that its repair has brought no relief.
 pub const NOT_HELPED: &str = "the repair is in effect but has not helped";
 
+/// The words with which an incident records that the evidence has turned against its proposal.
+pub const WITHDRAWN: &str = "regraft withdraws its proposal";
+
 /// When an incident times out. That is later than [`Incident::deadline`] during and after a silence or a storm, after an
 /// approval, and for a repair that arrives late.
 #[must_use]
@@ -126,6 +129,15 @@ pub fn awaits_effect(incident: &Incident) -> bool {
 #[must_use]
 pub fn has_not_helped(incident: &Incident) -> bool {
     incident.phase == Phase::Committed && incident.waits_for.contains(NOT_HELPED)
+}
+
+/// The step that has withdrawn an incident's newest plan.
+#[must_use]
+pub fn withdrawal(incident: &Incident) -> Option<&Step> {
+    let replanned = incident.step_in_force(StepReason::Replanned, Proposed);
+    let is_newest_plan =
+        matches!(incident.phase, Phase::Open | Phase::Ended) && !incident.had_lock();
+    replanned.filter(|step| is_newest_plan && step.message.starts_with(WITHDRAWN))
 }
 
 /// Whether a committed repair waits for a person. It then counts against no other repair.

@@ -4,7 +4,7 @@ use super::sentences::is_step_back;
 use crate::incident::{CommitDocument, IncidentDocument};
 use regraft_model::diagnosis::Hypothesis;
 use regraft_model::plan::{Answer, Guard};
-use regraft_model::waiting::has_not_helped;
+use regraft_model::waiting::{has_not_helped, withdrawal};
 use regraft_model::{Cause, Incident, SignalClass};
 use regraft_remedy::account::{self, Tense, listed, sentence};
 use schemars::JsonSchema;
@@ -179,6 +179,7 @@ fn cause(
             "The callers probably still use the address of a pod that a release has replaced."
                 .to_owned()
         }
+        ([], None) if withdrawal(incident).is_some() => String::new(),
         ([], None) if incident.diagnosis.is_some() && !is_hook && !is_routine(incident) => {
             "The cause is unknown.".to_owned()
         }
@@ -191,6 +192,9 @@ fn is_routine(incident: &Incident) -> bool {
 }
 
 fn obstacle(incident: &Incident) -> Option<String> {
+    if let Some(step) = withdrawal(incident) {
+        return Some(sentence(&step.message));
+    }
     let mut guards = incident.plan.as_ref()?.guards.iter();
     let result =
         guards.find(|result| result.guard != Guard::Mode && result.answer == Answer::Propose)?;

@@ -7,7 +7,7 @@ mod score;
 
 use regraft_api::{IncidentDocument, Severity, Story};
 use regraft_model::plan::Action;
-use regraft_model::waiting::NOT_HELPED;
+use regraft_model::waiting::{NOT_HELPED, WITHDRAWN};
 use regraft_model::{Class, ObjectKey, Observation, Signal, SignalClass, Timestamp};
 use serde_json::{Value, json};
 
@@ -144,6 +144,25 @@ fn a_repair_that_has_not_helped_leaves_the_failure_in_the_present_and_asks_for_a
          regraft suspected commit bbbbbbbb (\"Ship 2.0\") by alice, but the cause is probably another one."
     );
     assert!(told.next.starts_with("look for another cause now."));
+}
+
+#[test]
+fn a_withdrawn_proposal_says_why_and_is_not_offered_again() {
+    let told = |message: &str| {
+        let step =
+            json!({"at": 9500, "reason": "Replanned", "message": message, "actor": "member/1"});
+        let mut changes = ended("Escalated");
+        changes.extend([
+            ("incident.committed", Value::Null),
+            ("incident.steps", json!([step])),
+            ("unresolved", json!("failing")),
+        ]);
+        story(&changes)
+    };
+    assert!(told("the lock is gone").next.contains("regraft retry"));
+    let withdrawn = told(&format!("{WITHDRAWN}, because the database is down"));
+    assert!(withdrawn.why.ends_with("because the database is down."));
+    assert!(!withdrawn.next.contains("regraft retry"));
 }
 
 #[test]

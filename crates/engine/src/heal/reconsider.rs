@@ -10,6 +10,8 @@ use regraft_model::git::History;
 use regraft_model::impact::ImpactKind;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
+use regraft_model::restart::LONGEST_BACK_OFF;
+use regraft_model::waiting::WITHDRAWN;
 use regraft_model::{
     BranchName, Class, FailureClass, Guard, Incident, Plan, Remedy, Seconds, Timestamp,
 };
@@ -18,8 +20,6 @@ use regraft_state::command::Transition;
 
 /// Evidence that has sufficed for two scrapes and a read is no flicker.
 const STEADY: Seconds = Seconds(45);
-/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
-const RESTARTS_WITHIN: Seconds = Seconds(330);
 
 impl Remediation {
     pub(super) fn reconsider(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
@@ -75,9 +75,7 @@ impl Remediation {
             return None;
         }
         self.decisions.cleared_since = None;
-        Some(replan(format!(
-            "regraft withdraws its proposal, because {against}"
-        )))
+        Some(replan(format!("{WITHDRAWN}, because {against}")))
     }
 
     /// Pushes a proposal that needs no approval any more.
@@ -150,7 +148,7 @@ fn proof_time(step: &Step<'_>) -> Seconds {
             || applies.any(|at| since < at && step.now < at.plus(lag));
         if may_be_cured { lag } else { STEADY }
     });
-    of_outages.max().unwrap_or(RESTARTS_WITHIN)
+    of_outages.max().unwrap_or(LONGEST_BACK_OFF)
 }
 
 /// Whether a merge of the proposal could send requests to a backend that fails by now.

@@ -67,6 +67,30 @@ fn a_proposal_that_a_person_has_edited_stays_a_proposal_and_pages_no_second_time
 }
 
 #[test]
+fn requests_that_begin_to_fail_behind_a_proposal_page_again_unless_regraft_pushes_it() {
+    for is_edited in [false, true] {
+        let mut shop = Storefront::with_counters();
+        shop.keeps_connections = true;
+        shop.measured_calls = vec![("cart", "redis", 0.0)];
+        let broken = manifest("redis", "1").replace("selector: {app: redis}", "selector: {app: x}");
+        shop.commit("redis", broken);
+        shop.seconds_until(|shop| !shop.pages.is_empty());
+        assert_contains(&shop.pages[0].1, "Proposed");
+        shop.git.has_edited_proposals = is_edited;
+        shop.pass(60);
+        shop.keeps_connections = false;
+        shop.measured_calls = vec![("cart", "redis", 1.0)];
+        shop.pass(900);
+        assert_eq!(pushes_to_main(&shop), usize::from(!is_edited));
+        let later = Vec::from_iter(shop.pages.iter().skip(1));
+        assert_eq!(later.len(), usize::from(is_edited), "{:#?}", shop.pages);
+        for (_, page) in later {
+            assert_contains(page, "users have begun to suffer");
+        }
+    }
+}
+
+#[test]
 fn a_proposal_whose_pull_request_a_person_has_closed_is_not_pushed() {
     let (mut shop, rival) = with_two_suspects();
     let key = format!("forge/pull/{}", shop.newest_incident().id);

@@ -5,14 +5,11 @@
 use super::{Failing, Outage, began_by};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange, Route, ServiceStatus};
-use regraft_model::{
-    Clue, ClusterName, FailureClass, Finding, ObjectKey, Seconds, SignalClass, Timestamp,
-};
+use regraft_model::restart::LONGEST_BACK_OFF;
+use regraft_model::{Clue, ClusterName, FailureClass, Finding, ObjectKey, SignalClass, Timestamp};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
-pub(super) const RESTARTS_WITHIN: Seconds = Seconds(330);
 /// Most services that one walk visits. A gateway may reach the whole cluster, and far services explain little.
 const MAX_VISITED: usize = 256;
 
@@ -80,7 +77,7 @@ pub(super) fn failing_pods(status: &TargetStatus, service: &ServiceStatus) -> Op
         Some((notice.since, notice.evidence.clone()))
     })?;
     Some(Impact {
-        lag: RESTARTS_WITHIN,
+        lag: LONGEST_BACK_OFF,
         ..Impact::new(ImpactKind::Pods, ImpactStage::Confirmed, since, evidence)
     })
 }

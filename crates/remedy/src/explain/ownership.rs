@@ -3,7 +3,6 @@
 //! Guarantees: one fault pages once. An incident stays silent only while another one is open for the same fault, or after
 //! another one has paged for it. Of incidents that wait for each other, the oldest pages.
 
-use super::graph::RESTARTS_WITHIN;
 use super::victims::{is_callee, is_outside};
 use super::{Outage, diagnose, outages};
 use crate::case::Case;
@@ -115,7 +114,7 @@ fn earlier_page(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
 fn recovery_after_repair(case: &Case<'_>) -> Option<Pending> {
     case.incidents.iter().find_map(|other| {
         let is_verified = other.outcome.as_ref()?.kind == OutcomeKind::Verified;
-        let restarted_at = other.committed_at?.plus(RESTARTS_WITHIN);
+        let restarted_at = other.committed_at?.plus(restart::LONGEST_BACK_OFF);
         let until = restarted_at.plus(case.application.policy.confirm_for);
         (is_verified && case.now < until && is_repaired_by(case.incident, other))
             .then(|| Pending::until(until, WaitReason::Repaired(other.id.clone())))

@@ -5,10 +5,8 @@ use crate::message::in_words;
 use crate::reasons::{Pending, WaitReason};
 use crate::storm::storm_ended_at;
 use regraft_model::finding::TargetStatus;
+use regraft_model::restart::LONGEST_BACK_OFF;
 use regraft_model::{ClusterName, Finding, Health, Seconds, TargetKey, Timestamp};
-
-/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
-const RESTARTS_WITHIN: Seconds = Seconds(330);
 
 /// Says which clusters a decision rests on.
 pub(crate) fn sight(case: &Case<'_>) -> String {
@@ -54,7 +52,7 @@ fn victims_recover_by(case: &Case<'_>) -> Option<Timestamp> {
     Some(ended_at.plus(match case.basis {
         Basis::Verified => policy.confirm_for,
         // Verified inputs failed, so the workload probably is a victim. Half of the incident's time is left for a proposal.
-        Basis::Earlier => RESTARTS_WITHIN.min(Seconds(policy.rollout_wait.0.saturating_mul(3))),
+        Basis::Earlier => LONGEST_BACK_OFF.min(Seconds(policy.rollout_wait.0.saturating_mul(3))),
     }))
 }
 

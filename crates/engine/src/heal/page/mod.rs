@@ -35,6 +35,7 @@ impl Remediation {
         let page = self
             .page_for_fault(&pager)
             .or_else(|| pager.page_for_next_failure())
+            .or_else(|| pager.page_for_first_failed_requests())
             .or_else(|| pager.page_for_unintended_outage());
         page.filter(|_| pager.may_page())
     }

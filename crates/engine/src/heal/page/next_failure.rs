@@ -4,8 +4,12 @@
 
 use super::{MAX_IDLE, Pager};
 use crate::heal::waiting_step;
-use regraft_model::waiting::{intended_until, is_held_by_storm};
-use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason, restart};
+use regraft_model::finding::Change;
+use regraft_model::waiting::{intended_until, is_held_by_storm, standing_page};
+use regraft_model::{
+    ClusterName, FailureClass, Finding, Incident, ObjectKey, Phase, StepReason, restart,
+};
+use regraft_remedy::Graph;
 use regraft_state::command::Transition;
 
 impl Pager<'_> {
@@ -23,7 +27,7 @@ impl Pager<'_> {
             let mut findings = self.step.status_in(cluster)?.findings.iter();
             Some((
                 cluster,
-                findings.find(|finding| self.is_unannounced(finding))?,
+                findings.find(|finding| self.is_unannounced(cluster, finding))?,
             ))
         })?;
         let (workload, class) = (finding.failing(), finding.symptom.class);
@@ -65,7 +69,31 @@ impl Pager<'_> {
         Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
     }
 
-    fn is_unannounced(&self, finding: &Finding) -> bool {
+    /// The page for requests that began to fail after a proposal for a Service without pods. Its page said that none did.
+    pub(super) fn page_for_first_failed_requests(&self) -> Option<Transition> {
+        let incident = self.step.incident;
+        let is_waiting = incident.phase == Phase::Proposed
+            && incident.class == FailureClass::NoEndpoints.into()
+            && standing_page(incident).is_none();
+        let mut steps = incident.steps.iter().filter(|_| is_waiting);
+        let paged_at = steps.find(|step| step.is_page())?.at;
+        let (outage, failing) = self.outages().find_map(|outage| {
+            let mut failing = outage.failing().filter(|_| outage.is_confirmed());
+            let first = failing.find(|failing| failing.impact.kind.fails_requests())?;
+            (first.impact.since > paged_at).then_some((outage, first))
+        })?;
+        let reason = format!(
+            "users have begun to suffer ({} in {}: {}), and regraft has not pushed the revert",
+            failing.workload.qualified_name(),
+            outage.cluster,
+            failing.impact.evidence
+        );
+        let wait = self.step.wait_for("a person", reason);
+        let wait = wait.way_out("merge the proposal, or commit a fix");
+        Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
+    }
+
+    fn is_unannounced(&self, cluster: &ClusterName, finding: &Finding) -> bool {
         let (incident, confirm_for) =
             (self.step.incident, self.step.application.policy.confirm_for);
         let began = finding
@@ -82,6 +110,26 @@ impl Pager<'_> {
             && self.step.now >= finding.since.max(began).plus(confirm_for).plus(MAX_IDLE)
             && !incident.has_paged_since(confirmed_at)
             && !open.any(|other| covers(other, finding))
+            && !self.may_recover_with_callee(cluster, finding)
+    }
+
+    /// Whether an unchanged workload calls a service that regraft has just repaired. Its pods may only await their restart.
+    fn may_recover_with_callee(&self, cluster: &ClusterName, finding: &Finding) -> bool {
+        let (incident, policy) = (self.step.incident, &self.step.application.policy);
+        let is_recent = incident.committed_at.is_some_and(|at| {
+            self.step.now < at.plus(restart::LONGEST_BACK_OFF).plus(policy.confirm_for)
+        });
+        if !is_recent || finding.change != Change::Unchanged {
+            return false;
+        }
+        let graph = Graph::of(self.step.state.statuses_in(cluster));
+        let callees = graph.callees(&finding.failing().qualified_name());
+        let known = incident.targets.get(cluster).into_iter().flatten();
+        let mut repaired = known.flat_map(|known| {
+            let victims = known.symptom.evidence.iter().map(|it| &it.object);
+            victims.chain([known.failing()])
+        });
+        repaired.any(|workload| callees.contains(&workload.qualified_name()))
     }
 }
 

@@ -135,6 +135,30 @@ fn a_victim_that_is_still_in_its_back_off_after_the_revert_pages_nobody() {
 }
 
 #[test]
+fn an_unmeasured_caller_in_the_reverted_application_pages_only_if_it_outlasts_its_back_off() {
+    for recovers in [true, false] {
+        let mut shop = Storefront::in_one_application("auto");
+        let worker = |url| crate::scenarios::services::deployment("flags", "flags:1", url);
+        let file = shop
+            .file("shop")
+            .replace(&worker(""), &worker("http://cart:80"));
+        shop.commit("shop", file);
+        shop.pass(4000);
+        let file = shop.file("shop").replace("cart:1", "cart:bad");
+        shop.commit("shop", file);
+        shop.seconds_until(|shop| !shop.git.pushes().is_empty());
+        shop.crash("flags", "");
+        shop.pass(280);
+        assert_eq!(shop.pages, [], "{:#?}", shop.incidents());
+        if recovers {
+            shop.settle("flags");
+        }
+        shop.pass(240);
+        assert_eq!(shop.pages.is_empty(), recovers, "{:#?}", shop.pages);
+    }
+}
+
+#[test]
 fn a_suspension_holds_the_repair_and_not_the_page() {
     let mut shop = Services::of(&[("web", server("web", 1, ""))]);
     shop.push(&[("web", server("web", 2, ""))]);
