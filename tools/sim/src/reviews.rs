@@ -9,12 +9,14 @@ use crate::people::Deed;
 use crate::plant::PlantedBug;
 use crate::rng::Rng;
 use crate::world::{Occurrence, World};
+use regraft_model::StepReason;
 use regraft_model::git::{CommitOutcome, PROPOSAL_BRANCHES};
 use regraft_model::id::{BranchName, IncidentId, MemberId};
-use regraft_model::incident::{OutcomeKind, Phase};
+use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Action, Plan};
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
+use regraft_model::waiting::is_approval_blocked;
 use regraft_state::command::{Command, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,6 +56,8 @@ pub(crate) struct Reviews {
     pub(crate) takes: Takes,
     /// Whether people look after proposals.
     people: bool,
+    /// The incidents after whose take-back a person has fixed the release again.
+    fixed_again: BTreeSet<IncidentId>,
     /// Members whose engine was told of branches for proposals.
     pub(crate) told: BTreeSet<usize>,
     /// Pushes to the tracked branch that were refused, by incident, by the approval that they followed, and by the life of
@@ -176,6 +180,36 @@ impl World {
             .filter(|it| it.phase == Phase::Proposed && it.plan.as_ref().is_some_and(brings_back));
         for incident in Vec::from_iter(waiting.map(|it| it.id.clone())) {
             self.forbid(incident);
+        }
+    }
+
+    /// A person refuses an approved repair that regraft has paged for, because it cannot make the edit any more.
+    pub(crate) fn refuse_impossible_repairs(&mut self) {
+        let is_impossible = |incident: &&Incident| {
+            let blocked = incident.newest_step(StepReason::ApprovalBlocked);
+            incident.phase == Phase::Open
+                && is_approval_blocked(incident)
+                && blocked.is_some_and(|step| step.message.contains("CannotEdit"))
+        };
+        let impossible = self.raft.view.incidents.values().filter(is_impossible);
+        for id in Vec::from_iter(impossible.map(|incident| incident.id.clone())) {
+            self.forbid(id);
+        }
+    }
+
+    /// A person fixes a bad release that came back with the take-back of a harmful revert, as regraft's page asks.
+    pub(crate) fn fix_restored_releases(&mut self) {
+        let calm_since = Some(Timestamp(self.calm_since));
+        let ended = self
+            .raft
+            .view
+            .incidents
+            .values()
+            .filter(|incident| incident.was_made_worse() && incident.ended_at >= calm_since);
+        let ended = BTreeSet::from_iter(ended.map(|incident| incident.id.clone()));
+        if !ended.is_subset(&self.reviews.fixed_again) {
+            self.reviews.fixed_again.extend(ended);
+            self.carry_out(Deed::MakeAllGood);
         }
     }
 

@@ -3,6 +3,8 @@
 use super::{CALLEE, CALLER, Callers, MARK_MINUTES, mark};
 use crate::plant::PlantedBug;
 use regraft_engine::{Effect, Event, Level, Moment};
+use regraft_model::Commit;
+use regraft_model::git::INTENDED_TRAILER;
 use regraft_model::measure::{Metric, Series};
 
 /// Failed requests a second while a faulty version of the callee serves.
@@ -25,7 +27,7 @@ impl Callers {
                 ..
             } => {
                 for commit in &mut history.commits {
-                    misread_mark(bug, &mut commit.message);
+                    misread_mark(bug, commit);
                 }
             }
             _ => {}
@@ -49,13 +51,14 @@ impl Callers {
     }
 }
 
-fn misread_mark(bug: PlantedBug, message: &mut String) {
+fn misread_mark(bug: PlantedBug, commit: &mut Commit) {
     let misread = match bug {
         PlantedBug::MarkUnread => String::new(),
         PlantedBug::MarkCutShort => mark(1),
         _ => return,
     };
-    *message = message.replace(&mark(MARK_MINUTES), &misread);
+    commit.message = commit.message.replace(&mark(MARK_MINUTES), &misread);
+    commit.trailers.retain(|(key, _)| key != INTENDED_TRAILER);
 }
 
 impl PlantedBug {

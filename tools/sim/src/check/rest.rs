@@ -40,6 +40,8 @@ impl World {
         if self.now >= self.calm_since + LOAD_GONE_MS {
             self.merge_fewer_replicas();
             self.refuse_reverted_releases();
+            self.refuse_impossible_repairs();
+            self.fix_restored_releases();
         }
         let open = self.unfinished();
         let calm_ms = if self.scenario.policy.is_default {
