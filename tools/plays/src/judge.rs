@@ -118,7 +118,7 @@ impl Judge<'_> {
             revert.commit
         );
         let reaction = Reaction {
-            after_s: (revert.at_ms - self.first_failure(from_ms)?) / 1000,
+            after_s: self.failed_for_s(from_ms, revert.at_ms),
             is_pushed: revert.is_pushed,
         };
         let verb = if revert.is_pushed {
@@ -137,7 +137,7 @@ impl Judge<'_> {
             ensure!(failure.is_none(), "{}", visitors.last_error());
             Ok(())
         })?;
-        let after_s = (unix_time_ms() - CURE_MS - self.first_failure(from_ms)?) / 1000;
+        let after_s = self.failed_for_s(from_ms, unix_time_ms() - CURE_MS);
         println!("{}: cured after {after_s} s", self.name);
         Ok(())
     }
@@ -222,6 +222,12 @@ impl Judge<'_> {
             );
         }
         Ok(())
+    }
+
+    /// The time from the first failed visit on. It is zero if regraft was faster, as with a broken pod behind open connections.
+    fn failed_for_s(&self, from_ms: i64, until_ms: i64) -> i64 {
+        let failure_ms = self.site.visitors.first_failure(from_ms);
+        failure_ms.map_or(0, |at_ms| (until_ms - at_ms).max(0) / 1000)
     }
 
     fn first_failure(&self, from_ms: i64) -> Result<i64> {
