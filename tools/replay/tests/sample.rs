@@ -107,6 +107,20 @@ fn a_wait_of_thirty_seconds_spares_slow_starts_and_callers_that_reconnect() -> R
 }
 
 #[test]
+fn no_good_release_is_proposed_on_a_first_estimate_of_the_onset_or_for_an_older_failure()
+-> Result<()> {
+    for name in [
+        "../scored/harmful-argocd-jobs-10473",
+        "../scored/outside-argocd-notebooks-10120",
+        "../scored/outside-argocd-notebooks-10320",
+    ] {
+        let outcome = play_one(replay, name, &Builds::default())?.to_string();
+        ensure!(!outcome.contains("innocent"), "{outcome}");
+    }
+    Ok(())
+}
+
+#[test]
 fn a_release_stays_if_its_caller_keeps_the_old_address() -> Result<()> {
     expect_right(&["outside-own-images-7302"])
 }

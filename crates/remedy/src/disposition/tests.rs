@@ -84,7 +84,7 @@ fn situations() -> Vec<(&'static str, Assessment)> {
             suspect(|suspect| suspect.missing_evidence = Some(overdue)),
         ),
         (
-            "The suspect was verified earlier, and a workload that nobody changed began to fail at the same time.",
+            "Another cause fits as well: requests were failing before the suspect was deployed, and older pods still run; or the suspect was verified, and an unchanged workload began to fail at the same time.",
             suspect(|suspect| (suspect.doubts, suspect.is_contested) = (doubt(), true)),
         ),
         (

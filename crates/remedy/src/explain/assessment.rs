@@ -7,6 +7,7 @@ use super::attempted_fix::{awaited_fix, inseparable_fix};
 use super::blame::failing_workloads;
 use super::doubts::{self, cause_elsewhere, coinciding_failure, unconfirmed_coinciding_failure};
 use super::intended::wait_for_mark;
+use super::own_change::earlier_failure;
 use super::ownership::{is_about, owner_of_outage};
 use super::siblings::fails_with_sibling;
 use super::{Outage, current, diagnose, external_cause, findings, outages};
@@ -136,9 +137,11 @@ fn culprit_without_suspect(case: &Case<'_>, outage: &Outage) -> Culprit {
 fn own_change(case: &Case<'_>) -> Culprit {
     blame_commits(case, |suspect| {
         let coinciding = coinciding_failure(case);
+        let earlier = earlier_failure(case);
         suspect.evidence = format!("{}, and only the new pods are failing", guards::sight(case));
-        suspect.is_contested =
-            coinciding.is_some() && case.basis == Basis::Earlier && !case.incident.is_approved();
+        let has_other_cause =
+            earlier.is_some() || (coinciding.is_some() && case.basis == Basis::Earlier);
+        suspect.is_contested = has_other_cause && !case.incident.is_approved();
         if suspect.missing_evidence.is_none() && !guards::still_fails(case) {
             suspect.missing_evidence = Some(wait_for_clusters(case, WaitReason::NoFailingPods));
         }
@@ -146,7 +149,7 @@ fn own_change(case: &Case<'_>) -> Culprit {
             suspect.missing_evidence = unconfirmed_coinciding_failure(case);
         }
         let inputs = InputHistory::of(case, &suspect.objects);
-        suspect.doubts.extend(coinciding);
+        suspect.doubts.extend(earlier.into_iter().chain(coinciding));
         suspect.doubts.extend(doubts::of_own_change(case, &inputs));
         if suspect.missing_evidence.is_none() && doubts::possible_fix(case, &inputs).is_some() {
             suspect.missing_evidence = awaited_fix(case, &inputs);

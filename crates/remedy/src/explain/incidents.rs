@@ -278,7 +278,17 @@ impl Outage {
     /// Whether evidence that is still on its way may clear its prime suspect, or prove it guilty.
     pub(super) fn awaits_evidence(&self, now: Timestamp) -> bool {
         let prime = self.prime_suspect();
-        prime.is_some_and(|suspect| Some(now) < suspect.provable_from)
+        prime.is_some_and(|suspect| Some(now) < suspect.provable_from) || self.awaits_onset(now)
+    }
+
+    /// Whether a doubtful suspect rests on a first estimate of the onset. Pods or a queue can confirm an outage a scrape or two
+    /// before the counts do, which have dated it better by then.
+    fn awaits_onset(&self, now: Timestamp) -> bool {
+        let onset = self.onset();
+        onset.has_dated_errors()
+            && matches!(onset.stage, ImpactStage::Beginning | ImpactStage::Lasting)
+            && now < onset.since.plus(onset.lag)
+            && self.accusation().is_some_and(|found| !found.is_certain())
     }
 
     /// The service whose restart may still be all that there is to it.

@@ -2,9 +2,10 @@
 
 use super::attempted_fix::do_earlier_pods_fail;
 use super::victims::{is_callee, outside};
-use super::{Graph, evidence_against_proposal};
+use super::{Graph, blamed, evidence_against_proposal};
 use crate::case::{Basis, Case};
 use crate::guards::{clusters, status};
+use crate::reasons::Doubt;
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::Change;
 use regraft_model::{
@@ -99,7 +100,8 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     if change == Change::Changed && !case.incident.is_outage() {
         clues.extend(healthy_elsewhere(case));
         clues.extend(failed_before(case));
-        clues.extend(other_onset(case, finding));
+        let onset = other_onset(case, finding);
+        clues.extend(onset.map(|(observation, subject)| about_commit(observation, &subject)));
     }
     match external_cause(case, finding) {
         Some(why) if finding.outside.is_empty() => {
@@ -131,9 +133,21 @@ fn withdrawal(case: &Case<'_>) -> Option<Clue> {
     Some(Observation::OtherCause.clue(Cause::Change, "", against))
 }
 
+/// The failure that was there before the commits. Their pods probably only met it as they started, and a revert gives users
+/// nothing while other pods still run.
+pub(super) fn earlier_failure(case: &Case<'_>) -> Option<Doubt> {
+    let earlier = blamed(case).map(|(cluster, finding)| {
+        let finding = current(case, cluster, finding);
+        let (observation, subject) = other_onset(case, finding)?;
+        (observation == Observation::FailedBefore && !finding.availability.is_down)
+            .then(|| Doubt::about(observation, &subject))
+    });
+    earlier.collect::<Option<Vec<_>>>()?.pop()
+}
+
 /// Requests that began to fail at another time than the release. New pods may meet an older fault at their start, and ready ones
 /// may follow a dependency that fails later.
-fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
+fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<(Observation, String)> {
     let workload = &finding.symptom.workload;
     if matches!(
         finding.symptom.class,
@@ -165,15 +179,12 @@ fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
             let has_served_well =
                 changes.all(|change| change.precedes(onset) && !change.coincides_with(onset));
             if has_served_well && finding.symptom.class == FailureClass::NotReady {
-                return Some(Observation::HealthyAtFirst.about(Cause::Change));
+                return Some((Observation::HealthyAtFirst, String::new()));
             }
             let earlier = outage.failing().find(|failing| {
                 failing.impact.has_dated_errors() && !first.precedes(&failing.impact)
             })?;
-            Some(about_commit(
-                Observation::FailedBefore,
-                &earlier.workload.qualified_name(),
-            ))
+            Some((Observation::FailedBefore, earlier.workload.qualified_name()))
         })
 }
 

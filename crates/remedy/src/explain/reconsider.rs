@@ -1,5 +1,6 @@
 //! Looks at the evidence behind a proposal again. Its incident keeps the findings of the moment at which it proposed.
 
+use super::accusation::Accusation;
 use super::finding::clues_for;
 use super::ownership::is_about;
 use super::{Outage, assess, blame, current, only_release_fails};
@@ -83,7 +84,26 @@ impl Outage {
             let mut objects = suspect.changes.iter().map(|change| &change.object);
             suspect.application == *application && objects.any(|key| blame.objects.contains(key))
         };
+        let spares_commit = |accusation: &Accusation<'_>| {
+            let mut changes = self
+                .suspects
+                .iter()
+                .filter(is_blamed)
+                .flat_map(|suspect| &suspect.changes);
+            changes.any(|change| {
+                blame.objects.contains(&change.object)
+                    && !accusation.objects.contains(&change.object)
+                    && change.revision != accusation.suspect.change.revision
+            })
+        };
         match self.accusation() {
+            // The next decision reverts that commit alone.
+            Some(own) if own.is_certain() && is_blamed(&own.suspect) && spares_commit(&own) => {
+                Some(format!(
+                    "only {} is the likely cause now",
+                    own.suspect.named()
+                ))
+            }
             Some(other) if other.is_certain() && !is_blamed(&other.suspect) => {
                 let is_included = other.suspect.application == *application
                     && !other.objects.is_disjoint(&blame.objects);
