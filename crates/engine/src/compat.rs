@@ -7,6 +7,7 @@ use regraft_model::build_options::Options;
 use regraft_model::config::{
     DeletionPolicy, Denials, Detector, Downgrades, HandsOff, MetricsSpec, Scaling,
 };
+use regraft_model::details::Detail;
 use regraft_model::finding::{Availability, TargetStatus};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::order::Order;
@@ -32,6 +33,12 @@ impl MemberState {
             _ => true,
         }
     }
+}
+
+/// Whether every member reads a detail of this incident.
+pub(crate) fn knows_detail(state: &MemberState, incident: &Incident, detail: &Detail) -> bool {
+    let is_newer = matches!(detail, Detail::Withdrawn | Detail::NoRelief);
+    incident.details.is_some() && (!is_newer || state.supports(Feature::Intent))
 }
 
 /// A configuration without the fields that older members would drop: all members must record the same.

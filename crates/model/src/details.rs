@@ -35,9 +35,15 @@ pub struct Details {
     /// When each cluster but the first joined it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub joined: BTreeMap<ClusterName, Timestamp>,
-    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6.
+    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6, as the next two.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_again_in: Option<IncidentId>,
+    /// Whether the newest step `Replanned` has withdrawn a proposal, because the evidence had turned against it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub withdrawn: bool,
+    /// Whether the newest wait says that users fail as before, although the repair is in effect.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_relief: bool,
 }
 
 /// One fact, which the executor sends with the transition whose message names it.
@@ -50,6 +56,10 @@ pub enum Detail {
     ProposingOn(BranchName),
     /// Sets [`Details::silenced_in`].
     SilencedIn(String),
+    /// Sets [`Details::withdrawn`].
+    Withdrawn,
+    /// Sets [`Details::no_relief`].
+    NoRelief,
 }
 
 impl Incident {

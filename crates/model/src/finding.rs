@@ -198,10 +198,13 @@ impl Finding {
     /// Whether it is about an outage in which a workload fails, as the origin or as one of the victims that it names.
     #[must_use]
     pub fn outage_has(&self, workload: &ObjectKey) -> bool {
-        let mut named = self.symptom.evidence.iter();
-        self.outage.as_ref().is_some_and(|blame| {
-            blame.origin == *workload || named.any(|evidence| evidence.object == *workload)
-        })
+        self.outage.is_some() && self.affected().any(|key| key == workload)
+    }
+
+    /// The workload that fails, and the objects that the evidence names, such as its victims.
+    pub fn affected(&self) -> impl Iterator<Item = &ObjectKey> {
+        let named = self.symptom.evidence.iter();
+        std::iter::once(self.failing()).chain(named.map(|evidence| &evidence.object))
     }
 
     /// The workload that fails. The symptom of an outage names the suspect object instead.

@@ -3,7 +3,7 @@
 //! Both times grow with `confirmFor` up to a limit, because somebody who waits only for seconds expects quick restarts too.
 
 use crate::finding::FailureClass;
-use crate::time::Seconds;
+use crate::time::{Seconds, Timestamp};
 
 /// Few programs take longer to start.
 const SLOW_START: Seconds = Seconds(120);
@@ -26,6 +26,12 @@ pub fn start_time(confirm_for: Seconds) -> Seconds {
 #[must_use]
 pub fn reconnect_time(confirm_for: Seconds) -> Seconds {
     Seconds(confirm_for.0.saturating_mul(3)).min(SLOW_RECONNECT)
+}
+
+/// When pods that crashed for a fault must be well again, after the commit of its repair.
+#[must_use]
+pub fn recovery_deadline(committed_at: Timestamp, confirm_for: Seconds) -> Timestamp {
+    committed_at.plus(LONGEST_BACK_OFF).plus(confirm_for)
 }
 
 /// How long pods must fail in this way until that counts.

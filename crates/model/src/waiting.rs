@@ -25,12 +25,6 @@ pub const MAX_ARRIVAL: Seconds = Seconds(24 * 3600);
 /// within ten minutes of its beginning.
 pub const MAX_SUFFERING: Seconds = Seconds(8 * 60);
 
-/// The words with which an incident records that its repair has brought no relief.
-pub const NOT_HELPED: &str = "the repair is in effect but has not helped";
-
-/// The words with which an incident records that the evidence has turned against its proposal.
-pub const WITHDRAWN: &str = "regraft withdraws its proposal";
-
 /// When an incident times out. That is later than [`Incident::deadline`] during and after a silence or a storm, after an
 /// approval, and for a repair that arrives late.
 #[must_use]
@@ -128,7 +122,8 @@ pub fn awaits_effect(incident: &Incident) -> bool {
 /// Whether users fail as before although the committed repair is in effect.
 #[must_use]
 pub fn has_not_helped(incident: &Incident) -> bool {
-    incident.phase == Phase::Committed && incident.waits_for.contains(NOT_HELPED)
+    let details = incident.details.as_ref();
+    incident.phase == Phase::Committed && details.is_some_and(|details| details.no_relief)
 }
 
 /// The step that has withdrawn an incident's newest plan.
@@ -137,7 +132,8 @@ pub fn withdrawal(incident: &Incident) -> Option<&Step> {
     let replanned = incident.step_in_force(StepReason::Replanned, Proposed);
     let is_newest_plan =
         matches!(incident.phase, Phase::Open | Phase::Ended) && !incident.had_lock();
-    replanned.filter(|step| is_newest_plan && step.message.starts_with(WITHDRAWN))
+    let is_withdrawn = incident.details.as_ref()?.withdrawn;
+    replanned.filter(|_| is_newest_plan && is_withdrawn)
 }
 
 /// Whether a committed repair waits for a person. It then counts against no other repair.

@@ -7,7 +7,6 @@ mod score;
 
 use regraft_api::{IncidentDocument, Severity, Story};
 use regraft_model::plan::Action;
-use regraft_model::waiting::{NOT_HELPED, WITHDRAWN};
 use regraft_model::{Class, ObjectKey, Observation, Signal, SignalClass, Timestamp};
 use serde_json::{Value, json};
 
@@ -132,8 +131,7 @@ fn a_rollback_says_why_who_decided_and_how_to_forbid_it() {
 
 #[test]
 fn a_repair_that_has_not_helped_leaves_the_failure_in_the_present_and_asks_for_another_cause() {
-    let wait = format!("its result, because {NOT_HELPED}");
-    let told = story(&[("incident.waitsFor", json!(wait))]);
+    let told = story(&[("incident.details", json!({"noRelief": true}))]);
     assert_eq!(
         told.headline,
         "regraft rolled back shop, but that has not helped"
@@ -148,19 +146,24 @@ fn a_repair_that_has_not_helped_leaves_the_failure_in_the_present_and_asks_for_a
 
 #[test]
 fn a_withdrawn_proposal_says_why_and_is_not_offered_again() {
-    let told = |message: &str| {
+    let told = |is_withdrawn: bool, message: &str| {
         let step =
             json!({"at": 9500, "reason": "Replanned", "message": message, "actor": "member/1"});
         let mut changes = ended("Escalated");
         changes.extend([
             ("incident.committed", Value::Null),
             ("incident.steps", json!([step])),
+            ("incident.details", json!({"withdrawn": is_withdrawn})),
             ("unresolved", json!("failing")),
         ]);
         story(&changes)
     };
-    assert!(told("the lock is gone").next.contains("regraft retry"));
-    let withdrawn = told(&format!("{WITHDRAWN}, because the database is down"));
+    assert!(
+        told(false, "the lock is gone")
+            .next
+            .contains("regraft retry")
+    );
+    let withdrawn = told(true, "it is withdrawn, because the database is down");
     assert!(withdrawn.why.ends_with("because the database is down."));
     assert!(!withdrawn.next.contains("regraft retry"));
 }

@@ -49,8 +49,7 @@ pub(crate) fn advance(
         incident: incident.id.clone(),
         fence: incident.executor_fence,
         transition: Box::new(transition),
-        // An incident has details only if every member reads them.
-        detail: detail.filter(|_| incident.details.is_some()),
+        detail: detail.filter(|detail| compat::knows_detail(facts.state, incident, detail)),
     };
     out.propose(facts.now, intent(incident), command);
 }

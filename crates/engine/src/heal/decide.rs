@@ -18,15 +18,12 @@ use regraft_model::sight::Sight;
 use regraft_model::text::counted;
 use regraft_model::waiting::{PUSH_DEADLINE, is_approval_pending};
 use regraft_model::{
-    Application, ClusterName, Diagnosis, Incident, InvariantId, Outcome, Plan, Revision, Seconds,
+    Application, ClusterName, Diagnosis, Incident, InvariantId, Outcome, Plan, Revision,
     StepReason, TargetKey, Timestamp,
 };
 use regraft_remedy::{Basis, Case, Decision, decide, diagnose, last_working, owed, suspects};
 use regraft_state::command::{Note, Transition};
 use std::ops::ControlFlow;
-
-/// The status with a failure is replicated within this time of the incident that it has opened.
-const STATUS_DELAY: Seconds = Seconds(5);
 
 /// When an incident is decided again, and what its last decision left to do.
 #[derive(Debug, Default)]
@@ -306,10 +303,6 @@ impl Step<'_> {
     pub(super) fn recovered(&self) -> Option<Transition> {
         let (now, incident, application) = (self.now, self.incident, self.application);
         if incident.targets.is_empty() || incident.request.is_some() || !self.is_impact_over() {
-            return None;
-        }
-        // Until then, the state may still have the healthy status from before the failure.
-        if now < incident.opened_at.plus(STATUS_DELAY) {
             return None;
         }
         let mut same_inputs = true;

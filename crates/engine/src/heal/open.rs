@@ -2,11 +2,12 @@
 //!
 //! Guarantees: one fault is one incident. An escalated fault opens no new one until it has ended or changed.
 
-use super::{Healer, open_timeout};
+use super::{Healer, RETRY_MS, open_timeout};
+use crate::assess::recovered_since;
 use crate::deployed::Deployed;
 use crate::{Facts, Feature, Intent, MemberState, Outbox};
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::{Finding, Incident, Phase, TreeId};
+use regraft_model::{Finding, Incident, Phase, Timestamp, TreeId};
 use regraft_remedy::{Told, people_know};
 use regraft_state::command::{Command, Fault};
 
@@ -48,6 +49,12 @@ impl Healer {
         };
         if facts.state.open_incidents(name).any(covers_fault) {
             return;
+        }
+        // The failure has to reach the state first. Its incident would take the healthy status before it for a recovery.
+        let reported = facts.state.statuses.get(&status.key);
+        if reported.is_some_and(|reported| recovered_since(&status.findings, reported).is_some()) {
+            let retry_at = Timestamp(facts.now.0 + RETRY_MS);
+            return out.queue.add_at(&status.key, retry_at);
         }
         let Some(branch) = facts.state.branch_of(application) else {
             return;

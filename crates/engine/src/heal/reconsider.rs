@@ -6,12 +6,12 @@
 use super::commit::replan;
 use super::propose::propose_if_push_refused;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, end};
+use regraft_model::details::Detail;
 use regraft_model::git::History;
 use regraft_model::impact::ImpactKind;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
 use regraft_model::restart::LONGEST_BACK_OFF;
-use regraft_model::waiting::WITHDRAWN;
 use regraft_model::{
     BranchName, Class, FailureClass, Guard, Incident, Plan, Remedy, Seconds, Timestamp,
 };
@@ -65,7 +65,7 @@ impl Remediation {
     }
 
     /// Takes the incident back to its decision, once the evidence against the proposal has lasted.
-    fn withdrawal(&mut self, step: &Step<'_>, history: &History) -> Option<Transition> {
+    fn withdrawal(&mut self, step: &mut Step<'_>, history: &History) -> Option<Transition> {
         let Some(against) = self.with_case(step, history, evidence_against_proposal) else {
             self.decisions.cleared_since = None;
             return None;
@@ -75,7 +75,9 @@ impl Remediation {
             return None;
         }
         self.decisions.cleared_since = None;
-        Some(replan(format!("{WITHDRAWN}, because {against}")))
+        step.detail = Some(Detail::Withdrawn);
+        let message = format!("regraft withdraws its proposal, because {against}");
+        Some(replan(message))
     }
 
     /// Pushes a proposal that needs no approval any more.

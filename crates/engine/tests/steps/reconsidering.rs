@@ -2,7 +2,7 @@
 
 use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
-use regraft_model::{Phase, StepReason};
+use regraft_model::Phase;
 use regraft_state::command::Command;
 use regraft_state::memo::MemoWrite;
 
@@ -42,6 +42,29 @@ fn a_proposal_is_pushed_once_its_rival_is_ruled_out() {
     assert_eq!(pushes_to_main(&shop), 0, "time alone is no evidence");
     rule_out(&mut shop, rival);
     assert_eq!(pushes_to_main(&shop), 1, "{:#?}", shop.incidents());
+}
+
+#[test]
+fn a_proposal_for_two_commits_gives_way_to_the_push_of_the_one_that_the_evidence_singles_out() {
+    let mut shop = Storefront::in_one_application("auto");
+    shop.has_counters = true;
+    shop.pass(600);
+    let good = shop.file("shop").replace("cart:1", "cart:2");
+    for file in [good.clone(), good.replace("payment:1", "payment:strict")] {
+        shop.git.commit("Release", |files| {
+            drop(files.insert("apps/shop/all.yaml".to_owned(), file.clone()))
+        });
+        shop.replicate(&Command::SyncNow {
+            application: "shop".into(),
+        });
+        shop.pass(5);
+    }
+    shop.seconds_until(|shop| !shop.pages.is_empty());
+    assert_eq!(pushes_to_main(&shop), 0, "{:#?}", shop.incidents());
+    shop.measured_calls = vec![("api", "cart", 0.0), ("api", "payment", 1.0)];
+    shop.pass(420);
+    assert_eq!(shop.file("shop"), good, "{:#?}", shop.incidents());
+    assert_eq!(shop.pages.len(), 1, "{:#?}", shop.pages);
 }
 
 #[test]
@@ -117,7 +140,7 @@ fn a_proposal_is_withdrawn_once_the_calls_to_an_unchanged_service_are_seen_to_fa
     shop.measured_calls = vec![("cart", "redis", 1.0)];
     shop.pass(420);
     let incident = shop.incidents().remove(0);
-    let withdrawal = incident.newest_step(StepReason::Replanned);
+    let withdrawal = regraft_model::waiting::withdrawal(&incident);
     let withdrawal = withdrawal.unwrap_or_else(|| panic!("{incident:#?}"));
     assert_contains(&withdrawal.message, "regraft withdraws its proposal");
     assert_eq!(shop.stories(), ["cart: Escalated"]);

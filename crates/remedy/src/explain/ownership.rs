@@ -114,8 +114,8 @@ fn earlier_page(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
 fn recovery_after_repair(case: &Case<'_>) -> Option<Pending> {
     case.incidents.iter().find_map(|other| {
         let is_verified = other.outcome.as_ref()?.kind == OutcomeKind::Verified;
-        let restarted_at = other.committed_at?.plus(restart::LONGEST_BACK_OFF);
-        let until = restarted_at.plus(case.application.policy.confirm_for);
+        let confirm_for = case.application.policy.confirm_for;
+        let until = restart::recovery_deadline(other.committed_at?, confirm_for);
         (is_verified && case.now < until && is_repaired_by(case.incident, other))
             .then(|| Pending::until(until, WaitReason::Repaired(other.id.clone())))
     })

@@ -183,8 +183,12 @@ pub(crate) fn advance(
 
 /// A detail counts only with its own kind of transition: the executor may have sent a note instead.
 fn note_detail(details: &mut Details, transition: &Transition, detail: Option<Detail>) {
-    use Transition::{End, Propose, Wait};
+    use Transition::{End, Propose, Replan, Wait};
+    if !matches!(transition, Transition::Note(_)) {
+        details.no_relief = matches!((transition, &detail), (Wait { .. }, Some(Detail::NoRelief)));
+    }
     match (transition, detail) {
+        (Replan { .. }, detail) => details.withdrawn = detail == Some(Detail::Withdrawn),
         (Propose { pushed_to, .. }, _) => details.proposed_on = Some(pushed_to.clone()),
         (Wait { .. }, Some(Detail::ProposingOn(branch))) => details.proposing_on = Some(branch),
         (Wait { .. }, Some(Detail::SilencedIn(name))) => details.silenced_in = Some(name),

@@ -12,9 +12,10 @@ use super::{PhaseState, Remediation, Step, ladder, propose, waiting_step};
 use crate::alerts::HoldKind;
 use crate::assess::recovered_since;
 use crate::{Bug, Facts, Level, Outbox};
+use regraft_model::details::Detail;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{
-    MAX_SUFFERING, NOT_HELPED, can_page, intended_until, is_blocked, is_silenced, standing_page,
+    MAX_SUFFERING, can_page, intended_until, is_blocked, is_silenced, standing_page,
 };
 use regraft_model::{
     Finding, Incident, Mode, Phase, Plan, Seconds, SignalClass, StepReason, Timestamp, Trouble,
@@ -30,14 +31,24 @@ const FIRST_DECISION: Seconds = Seconds(10);
 
 impl Remediation {
     /// The page of an incident that must not stay silent any longer.
-    pub(super) fn due_page(&mut self, step: &Step<'_>) -> Option<Transition> {
+    pub(super) fn due_page(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let pager = Pager { step };
         let page = self
             .page_for_fault(&pager)
             .or_else(|| pager.page_for_next_failure())
             .or_else(|| pager.page_for_first_failed_requests())
             .or_else(|| pager.page_for_unintended_outage());
-        page.filter(|_| pager.may_page())
+        let page = page.filter(|_| pager.may_page())?;
+        if self.is_unrelieved(step.incident) {
+            step.detail = Some(Detail::NoRelief);
+        }
+        Some(page)
+    }
+
+    /// Whether the repair is in effect, and users fail as before.
+    fn is_unrelieved(&self, incident: &Incident) -> bool {
+        incident.phase == Phase::Committed
+            && matches!(&self.phase, PhaseState::Committed(verification) if verification.is_unrelieved)
     }
 
     fn page_for_fault(&mut self, pager: &Pager<'_>) -> Option<Transition> {
@@ -60,8 +71,7 @@ impl Remediation {
         let ends = [StepReason::Unsilenced, StepReason::IntentOver].into_iter();
         let ends = ends.filter_map(|reason| incident.newest_step(reason));
         let start = ends.map(|step| step.at).max().unwrap_or(incident.opened_at);
-        let is_unrelieved = incident.phase == Phase::Committed
-            && matches!(&self.phase, PhaseState::Committed(verification) if verification.is_unrelieved);
+        let is_unrelieved = self.is_unrelieved(incident);
         let is_due = self
             .idle_since
             .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
@@ -94,9 +104,9 @@ impl Remediation {
                     )
                 });
                 let verdict = if is_unrelieved {
-                    format!("{NOT_HELPED}, and ")
+                    "the repair is in effect but has not helped, and "
                 } else {
-                    String::new()
+                    ""
                 };
                 let origin = origin.unwrap_or_default();
                 step.wait_for(

@@ -6,9 +6,7 @@ use super::{MAX_IDLE, Pager};
 use crate::heal::waiting_step;
 use regraft_model::finding::Change;
 use regraft_model::waiting::{intended_until, is_held_by_storm, standing_page};
-use regraft_model::{
-    ClusterName, FailureClass, Finding, Incident, ObjectKey, Phase, StepReason, restart,
-};
+use regraft_model::{Class, ClusterName, Finding, Incident, ObjectKey, Phase, StepReason, restart};
 use regraft_remedy::Graph;
 use regraft_state::command::Transition;
 
@@ -69,11 +67,13 @@ impl Pager<'_> {
         Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
     }
 
-    /// The page for requests that began to fail after a proposal for a Service without pods. Its page said that none did.
+    /// The page for requests that began to fail after a proposal. Whoever read its page had no reason to hurry.
     pub(super) fn page_for_first_failed_requests(&self) -> Option<Transition> {
         let incident = self.step.incident;
+        let mut findings = incident.targets.values().flatten();
         let is_waiting = incident.phase == Phase::Proposed
-            && incident.class == FailureClass::NoEndpoints.into()
+            && matches!(incident.class, Class::Failure(_))
+            && !findings.any(is_felt)
             && standing_page(incident).is_none();
         let mut steps = incident.steps.iter().filter(|_| is_waiting);
         let paged_at = steps.find(|step| step.is_page())?.at;
@@ -116,21 +116,24 @@ impl Pager<'_> {
     /// Whether an unchanged workload calls a service that regraft has just repaired. Its pods may only await their restart.
     fn may_recover_with_callee(&self, cluster: &ClusterName, finding: &Finding) -> bool {
         let (incident, policy) = (self.step.incident, &self.step.application.policy);
-        let is_recent = incident.committed_at.is_some_and(|at| {
-            self.step.now < at.plus(restart::LONGEST_BACK_OFF).plus(policy.confirm_for)
-        });
+        let is_recent = incident
+            .committed_at
+            .is_some_and(|at| self.step.now < restart::recovery_deadline(at, policy.confirm_for));
         if !is_recent || finding.change != Change::Unchanged {
             return false;
         }
         let graph = Graph::of(self.step.state.statuses_in(cluster));
         let callees = graph.callees(&finding.failing().qualified_name());
         let known = incident.targets.get(cluster).into_iter().flatten();
-        let mut repaired = known.flat_map(|known| {
-            let victims = known.symptom.evidence.iter().map(|it| &it.object);
-            victims.chain([known.failing()])
-        });
+        let mut repaired = known.flat_map(Finding::affected);
         repaired.any(|workload| callees.contains(&workload.qualified_name()))
     }
+}
+
+/// Whether a finding says that requests fail, or that no pod can answer them.
+fn is_felt(finding: &Finding) -> bool {
+    let mut impacts = finding.outage.iter().map(|blame| &blame.impact);
+    finding.availability.is_down || impacts.any(|impact| impact.kind.fails_requests())
 }
 
 /// Whether an incident is about a failure or its callee, or repairs it.

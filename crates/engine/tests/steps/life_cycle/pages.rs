@@ -6,6 +6,7 @@ use crate::world::assert_contains;
 use crate::world::git::Answers;
 use regraft_model::Phase;
 use regraft_model::incident::OutcomeKind;
+use regraft_model::waiting::has_not_helped;
 use regraft_state::command::Command;
 use regraft_state::record::Subject;
 
@@ -25,6 +26,21 @@ fn a_failure_pages_within_a_minute_while_git_does_not_answer_unless_it_is_only_o
             (Phase::Ended, pages)
         );
     }
+}
+
+#[test]
+fn the_healthy_status_from_before_a_failure_does_not_end_its_incident() {
+    let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+    shop.push(&[("web", server("web", 2, ""))]);
+    shop.settle("web");
+    shop.wait(7);
+    shop.state.loses_reports = true;
+    shop.crash("web", "panic");
+    shop.wait(20);
+    shop.state.loses_reports = false;
+    shop.wait(10);
+    let phases = Vec::from_iter(shop.incidents().iter().map(|incident| incident.phase));
+    assert_eq!(phases, [Phase::Committed], "{:#?}", shop.incidents());
 }
 
 #[test]
@@ -71,6 +87,7 @@ fn a_revert_that_brings_no_relief_pages_within_two_minutes_and_one_that_does_pag
         assert_eq!(shop.repairs(), ["revert(cart): roll"]);
         shop.pass(120);
         assert_eq!(shop.pages.is_empty(), is_cause, "{:?}", shop.pages);
+        assert_eq!(has_not_helped(&shop.newest_incident()), !is_cause);
         shop.pass(1500);
         assert_eq!(shop.pages.len(), usize::from(!is_cause), "{:?}", shop.pages);
         for (_, page) in &shop.pages {
@@ -267,16 +284,17 @@ fn a_callers_bad_release_during_the_outage_of_its_callee_gets_a_proposal() {
 #[test]
 fn an_unready_workload_pages_although_a_later_crash_has_opened_the_incident() {
     let file = |version| {
-        let (web, mail) = (server("web", version, ""), server("mail", 7, ""));
+        let (web, mail) = (server("web", version, ""), server("mail", version, ""));
         format!("{web}---\n{mail}")
     };
     let mut shop = Services::with("propose", "", &[("shop", file(1))]);
     shop.reconfigure("confirmFor: 5s", "confirmFor: 30s");
     shop.push(&[("shop", file(2))]);
     shop.pods("mail", &unready());
+    shop.drop_older_pods("mail");
     shop.wait(20);
     shop.crash("web", "panic");
     shop.wait(400);
-    let pages = format!("{:?}", shop.pages);
-    assert_contains(&pages, "mail");
+    assert_eq!(shop.pages.len(), 2, "{:#?}", shop.pages);
+    assert_contains(&shop.pages[1].1, "mail also fails with NotReady");
 }

@@ -21,6 +21,8 @@ pub(crate) struct ReplicatedState {
     pub(crate) clock_lag_ms: i64,
     /// If set, every proposal gets this answer and is not applied.
     pub(crate) refusal: Option<ProposeOutcome>,
+    /// If set, statuses get lost on their way, and all other proposals arrive.
+    pub(crate) loses_reports: bool,
     /// The engine's proposals since its start.
     pub(crate) proposed: Vec<Command>,
 }
@@ -55,6 +57,10 @@ impl ReplicatedState {
                 self.proposed.push(Command::clone(command));
                 assert!(self.proposed.len() < MAX_PROPOSALS, "{command:?}");
                 if let Some(outcome) = self.refusal.clone() {
+                    return vec![Event::Proposed { id, outcome }];
+                }
+                if self.loses_reports && matches!(**command, Command::Report { .. }) {
+                    let outcome = ProposeOutcome::Unknown("the request timed out".to_owned());
                     return vec![Event::Proposed { id, outcome }];
                 }
                 let (response, writes) = self.apply(command, now);
