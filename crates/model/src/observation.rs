@@ -129,7 +129,7 @@ observations! {
         HealthyAtFirst:            Against(20), "it was healthy with that commit for a while";
         HealthyElsewhere:          Against(20), "the same files are healthy in {it}";
         OlderTemplateFails:        Against(30), "pods of an older template fail too";
-        FailedBefore:              Against(40), "{it} was already failing before the commit was deployed";
+        FailedBefore:              Against(50), "{it} was already failing before the commit was deployed";
         OtherCause:                Against(90), "another cause explains it";
         Unchanged:                 Against(95), "no commit has changed {it} since it was verified";
     }

@@ -17,6 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// regraft withdraws a proposal to plan it again on a new head. Its page stays this long, so that it does not ring twice.
 const WITHDRAWAL_HOLD: Seconds = Seconds(60);
+/// After a repair that did not help, regraft takes its next step within this time.
+const NEXT_STEP_HOLD: Seconds = Seconds(15);
 
 /// All subjects, by their keys.
 pub type Subjects = BTreeMap<String, Subject>;
@@ -127,7 +129,7 @@ pub enum Standing {
     Firing,
     /// Its state is unknown. It stays with the receivers that have it, and goes to no other.
     Unsure,
-    /// It has just ended, and may be over in a moment. Nobody hears of it yet.
+    /// It is about to change: it has just ended and may be over in a moment, or is between two attempts. Nobody hears of it yet.
     Settling,
     /// It is over.
     Over,
@@ -310,6 +312,9 @@ fn turn(view: &View, incident: &Incident, now: Timestamp) -> (Turn, Standing) {
         }
         (Phase::Committed, _) => Turn::Repaired,
         (Phase::Proposed, _) if standing_page(incident).is_some() => Turn::Proposed,
+        (Phase::Open, _) if is_between_attempts(incident, now) => {
+            return (Turn::Escalated, Standing::Settling);
+        }
         _ if is_blocked(incident) && delivery != Some(Delivery::Observe) => Turn::Escalated,
         _ if incident.is_approved() => Turn::Approved,
         (Phase::Proposed, _) => Turn::Proposed,
@@ -323,4 +328,12 @@ fn turn(view: &View, incident: &Incident, now: Timestamp) -> (Turn, Standing) {
         _ => Turn::Opened,
     };
     (turn, Standing::Firing)
+}
+
+/// Whether an incident has paged for a repair that did not help, and is about to take its next step. That step says more.
+fn is_between_attempts(incident: &Incident, now: Timestamp) -> bool {
+    incident.newest_step(StepReason::NextRung).is_some()
+        && !incident.was_made_worse()
+        && standing_page(incident).is_some()
+        && now < incident.phase_since.plus(NEXT_STEP_HOLD)
 }

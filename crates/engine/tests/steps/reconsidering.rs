@@ -48,6 +48,7 @@ fn a_proposal_is_pushed_once_its_rival_is_ruled_out() {
 fn a_proposal_for_two_commits_gives_way_to_the_push_of_the_one_that_the_evidence_singles_out() {
     let mut shop = Storefront::in_one_application("auto");
     shop.has_counters = true;
+    shop.measured_calls = vec![("api", "cart", 0.0), ("api", "payment", 0.0)];
     shop.pass(600);
     let good = shop.file("shop").replace("cart:1", "cart:2");
     for file in [good.clone(), good.replace("payment:1", "payment:strict")] {

@@ -116,6 +116,20 @@ fn a_harmful_repair_is_one_page_and_then_the_result_of_its_take_back() {
 }
 
 #[test]
+fn the_moment_between_a_take_back_and_the_end_is_no_message() {
+    let attempt = [Note("NextRung"), Withdraw];
+    let life = [
+        &[Open, Lock, Commit, Note("Paged")][..],
+        &attempt,
+        &[Lock, Commit],
+        &attempt,
+        &[End(Escalated)],
+    ];
+    let told = [PAGE[0], "repaired critical firing", PAGE[0]];
+    check(Mode::Auto, (Feed, Critical), &life.concat(), &told);
+}
+
+#[test]
 fn an_approval_that_cannot_be_carried_out_pages_again() {
     let life = [Open, Propose('a'), Approve, Note("ApprovalBlocked")];
     let told = [

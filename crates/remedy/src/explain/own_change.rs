@@ -139,8 +139,12 @@ pub(super) fn earlier_failure(case: &Case<'_>) -> Option<Doubt> {
     let earlier = blamed(case).map(|(cluster, finding)| {
         let finding = current(case, cluster, finding);
         let (observation, subject) = other_onset(case, finding)?;
+        let text = format!(
+            "requests to {subject} were failing before the release of {}, whose new pods probably fail for the same reason",
+            finding.symptom.workload.qualified_name()
+        );
         (observation == Observation::FailedBefore && !finding.availability.is_down)
-            .then(|| Doubt::about(observation, &subject))
+            .then(|| Doubt::new(observation, text))
     });
     earlier.collect::<Option<Vec<_>>>()?.pop()
 }

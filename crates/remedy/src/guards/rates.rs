@@ -7,6 +7,7 @@ use crate::case::Case;
 use crate::storm::{count, failing_since};
 use regraft_model::StepReason::{LockGranted, Planned, Replanned};
 use regraft_model::impact::ImpactKind;
+use regraft_model::incident::Approval;
 use regraft_model::incident::{Outcome, OutcomeKind};
 use regraft_model::plan::{Action, Answer, Purpose};
 use regraft_model::text::counted;
@@ -72,6 +73,8 @@ pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
         .filter(|other| other.id != case.incident.id)
         .filter(|other| match other.phase {
             Phase::Planned | Phase::Locked => true,
+            // A merged proposal may be a person's own fix, and their commits hold no repair up.
+            Phase::Committed if other.approval.as_ref().is_some_and(Approval::is_by_merge) => false,
             // Pods that start for load or memory block no other repair.
             // Since format 5, neither does a repair that waits for a person.
             Phase::Committed => {

@@ -375,6 +375,16 @@ fn inputs_whose_repair_did_not_help_are_closed() {
 }
 
 #[test]
+fn a_persons_commit_of_a_proposed_change_holds_no_other_repair_up() {
+    let mut scenario = Scenario::bad_release();
+    let mut other = super::scenario::incident("cart-3", "cart");
+    let merge = regraft_model::incident::Approval::by_merge(&"fix".into(), String::new(), at(0));
+    (other.phase, other.approval) = (Phase::Committed, Some(merge));
+    scenario.others = vec![other];
+    Asked(Guard::ConcurrentRepairs).check(&scenario, Answer::Passed, "0 repairs under way");
+}
+
+#[test]
 fn one_service_is_under_repair_at_a_time() {
     let asked = Asked(Guard::ConcurrentRepairs);
     let mut scenario = Scenario::bad_release();
