@@ -80,8 +80,8 @@ fn a_lost_port_or_route_a_broken_worker_and_a_late_fault_need_no_person() -> Res
         "harmful-argocd-images-3032",
         "harmful-own-jobs-5056",
         "harmful-own-tracking-7309",
-        "../scored/harmful-argocd-library-10331",
-        "../scored/harmful-own-settings-10119",
+        "harmful-argocd-library-10331",
+        "harmful-own-settings-10119",
     ] {
         let outcome = play_one(replay, name, &Builds::default())?.to_string();
         ensure!(outcome.contains("pushes the revert after"), "{outcome}");
@@ -110,9 +110,9 @@ fn a_wait_of_thirty_seconds_spares_slow_starts_and_callers_that_reconnect() -> R
 fn no_good_release_is_proposed_on_a_first_estimate_of_the_onset_or_for_an_older_failure()
 -> Result<()> {
     for name in [
-        "../scored/harmful-argocd-jobs-10473",
-        "../scored/outside-argocd-notebooks-10120",
-        "../scored/outside-argocd-notebooks-10320",
+        "harmful-argocd-jobs-10473",
+        "outside-argocd-notebooks-10120",
+        "outside-argocd-notebooks-10320",
     ] {
         let outcome = play_one(replay, name, &Builds::default())?.to_string();
         ensure!(!outcome.contains("innocent"), "{outcome}");
@@ -132,7 +132,7 @@ fn the_metrics_that_a_known_outage_takes_along_page_nobody() -> Result<()> {
 
 #[test]
 fn the_late_effect_of_a_marked_commit_pages_nobody() -> Result<()> {
-    expect_right(&["../scored/meant-own-notebooks-10207"])
+    expect_right(&["meant-own-notebooks-10207"])
 }
 
 #[test]
