@@ -5,12 +5,13 @@ use crate::spread::with_spread;
 use crate::unresolved::{Unresolved, unresolved};
 use crate::waits;
 use regraft_model::config::Mode;
-use regraft_model::incident::Incident;
+use regraft_model::details::FailingRequests;
+use regraft_model::incident::{Incident, Phase};
 use regraft_model::plan::Plan;
 use regraft_model::source::{Commit, Revision};
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::time::Timestamp;
-use regraft_remedy::account::{self, FailingRequests};
+use regraft_remedy::account;
 use regraft_remedy::{GitHost, change_title};
 use regraft_state::record::{Lock, Veto};
 use regraft_state::view::View;
@@ -55,7 +56,7 @@ pub struct IncidentDocument {
     /// Present if it has ended, and its service is not well yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unresolved: Option<Unresolved>,
-    /// The requests that fail now, if another symptom opened the incident.
+    /// The requests that fail now, or that failed before the repair, if another symptom opened the incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_requests: Option<FailingRequests>,
 }
@@ -249,10 +250,16 @@ pub(crate) fn with_current_impact(
     view: &View,
     mut incident: Incident,
 ) -> (Incident, Option<FailingRequests>) {
+    let details = incident.details.as_ref();
+    let recorded = details.and_then(|details| details.failing_requests.clone());
     if !incident.is_open() && unresolved(view, &incident).is_none() {
-        return (incident, None);
+        return (incident, recorded);
     }
-    let failing_requests = account::update(&mut incident, &view.statuses);
+    let mut failing_requests = account::update(&mut incident, &view.statuses);
+    // While a repair takes effect, a falling rate would understate the failure.
+    if incident.phase == Phase::Committed {
+        failing_requests = FailingRequests::worse(recorded, failing_requests);
+    }
     (incident, failing_requests)
 }
 

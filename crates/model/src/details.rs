@@ -4,12 +4,13 @@
 //! only its messages until it ends, and only this module reads these facts from them.
 
 use crate::finding::Finding;
-use crate::id::{BranchName, ClusterName, IncidentId, PlanId};
+use crate::id::{ApplicationName, BranchName, ClusterName, IncidentId, PlanId};
 use crate::incident::{Class, Incident, Outcome};
 use crate::plan::Action;
 use crate::signal::Signal;
 use crate::time::Timestamp;
 use crate::timeline::StepReason;
+use crate::{ObjectKey, Ratio};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -35,7 +36,7 @@ pub struct Details {
     /// When each cluster but the first joined it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub joined: BTreeMap<ClusterName, Timestamp>,
-    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6, as the next two.
+    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6, as the next three.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_again_in: Option<IncidentId>,
     /// Whether the newest step `Replanned` has withdrawn a proposal, because the evidence had turned against it.
@@ -44,6 +45,36 @@ pub struct Details {
     /// Whether the newest wait says that users fail as before, although the repair is in effect.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub no_relief: bool,
+    /// The worst failure of requests at any of its steps, if another symptom opened the incident.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failing_requests: Option<FailingRequests>,
+}
+
+/// The service with the largest share of failing requests, of those that an incident affects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FailingRequests {
+    /// Its application.
+    pub application: ApplicationName,
+    /// Its cluster.
+    pub cluster: ClusterName,
+    /// Its workload.
+    pub workload: ObjectKey,
+    /// The share for people, as `62%`; absent if its source measures none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<String>,
+    /// The size of the impact.
+    pub size: Ratio,
+    /// When they began to fail.
+    pub since: Timestamp,
+}
+
+impl FailingRequests {
+    /// The worse of two failures.
+    #[must_use]
+    pub fn worse(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        one.into_iter().chain(other).max_by_key(|it| it.size)
+    }
 }
 
 /// One fact, which the executor sends with the transition whose message names it.

@@ -10,7 +10,7 @@ use crate::operation::Operation;
 use crate::record::{Baseline, Confirmation, Subject};
 use regraft_model::ability::{Ability, Condition};
 use regraft_model::config::Fleet;
-use regraft_model::details::Detail;
+use regraft_model::details::{Detail, FailingRequests};
 use regraft_model::diagnosis::Diagnosis;
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{
@@ -179,6 +179,9 @@ pub enum Command {
         /// A fact of the transition's message, for an incident that has details; since format 5.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         detail: Option<Detail>,
+        /// The requests that fail at this step, if another symptom opened the incident; since format 6.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        failing_requests: Option<Box<FailingRequests>>,
     },
     /// Requests the lock for a planned repair.
     Acquire(LockRequest),

@@ -208,7 +208,11 @@ fn execute(transaction: &mut Transaction<'_>, command: Command) -> Result<Respon
             fence,
             transition,
             detail,
-        } => incident::advance(transaction, &incident, fence, *transition, detail),
+            failing_requests,
+        } => {
+            let failing = failing_requests.map(|failing| *failing);
+            incident::advance(transaction, &incident, fence, *transition, detail, failing)
+        }
         Command::Acquire(request) => lock::acquire(transaction, request),
         Command::Renew {
             incident,

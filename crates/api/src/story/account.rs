@@ -95,8 +95,8 @@ impl Account {
         let figures = account::figures(incident).into_iter();
         let (mut symptom, mut impact) = impact(incident, tense);
         if let Some(failing) = &document.failing_requests {
-            symptom = failing.clause(Tense::Present);
-            impact = format!("{} {impact}", failing.describe(Tense::Present));
+            symptom = account::failing_clause(failing, tense);
+            impact = format!("{} {impact}", account::failing_sentence(failing, tense));
         }
         Self {
             symptom,

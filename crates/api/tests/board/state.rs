@@ -225,6 +225,20 @@ fn an_ended_incident_counts_while_its_failure_goes_on_unless_it_only_warns() {
 }
 
 #[test]
+fn a_resolved_incident_about_pods_says_how_many_requests_failed() {
+    let mut view = fleet_with(None);
+    add_incident(&mut view, "shop-1", "Ended", Some("Recovered"));
+    let failing = json!({
+        "application": "shop", "cluster": "a", "workload": finding("ImagePull", "")["symptom"]["workload"],
+        "share": "62%", "size": Ratio::percent(62), "since": 0});
+    let mut incident = view.incidents.values().next().unwrap().clone();
+    incident.details = serde_json::from_value(json!({"failingRequests": failing})).unwrap();
+
+    let story = regraft_api::Story::of(&regraft_api::incident(&view, &incident, String::new()));
+    assert_eq!(story.account.symptom, "62% of requests to web were failing");
+}
+
+#[test]
 fn a_release_that_lost_metrics_hid_is_not_healthy_until_it_is_verified() {
     let mut view = fleet_with(None);
     let status = status_of_shop(&mut view);

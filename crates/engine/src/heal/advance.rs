@@ -5,7 +5,9 @@ use crate::{Facts, Outbox, compat};
 use regraft_model::Incident;
 use regraft_model::details::Detail;
 use regraft_model::incident::OutcomeKind;
+use regraft_remedy::account;
 use regraft_state::command::{Command, Transition};
+use regraft_state::compat::Feature;
 
 /// Proposes a transition, and notifies people if it ends the incident or needs their approval.
 pub(crate) fn advance(
@@ -50,6 +52,9 @@ pub(crate) fn advance(
         fence: incident.executor_fence,
         transition: Box::new(transition),
         detail: detail.filter(|detail| compat::knows_detail(facts.state, incident, detail)),
+        failing_requests: account::failing_requests(incident, &facts.state.statuses)
+            .filter(|_| facts.state.supports(Feature::Intent))
+            .map(Box::new),
     };
     out.propose(facts.now, intent(incident), command);
 }

@@ -68,10 +68,28 @@ fn an_incident_about_pods_states_the_current_share_of_its_callers_failing_reques
         let mut incident = world.incidents_of("db").remove(0);
         let failing = account::update(&mut incident, &world.view().statuses).unwrap();
         assert_eq!(
-            failing.clause(Tense::Present),
+            account::failing_clause(&failing, Tense::Present),
             format!("{expected} of requests to web are failing")
         );
     }
+}
+
+#[test]
+fn an_incident_about_pods_records_the_failing_requests_beyond_their_end() {
+    let mut world = shop();
+    world.push(&[("db", server("db", 2, ""))]);
+    world.crash("db", "panic");
+    serve(&mut world, 6, 0.62);
+    world.push(&[("db", server("db", 3, ""))]);
+    world.settle("db");
+    serve(&mut world, 15, 0.0);
+
+    let incident = world.incidents_of("db").remove(0);
+    let statuses = &world.view().statuses;
+    assert_eq!(account::failing_requests(&incident, statuses), None);
+    let recorded = incident.details.unwrap().failing_requests.unwrap();
+    assert_eq!(recorded.workload.name, "web");
+    assert_eq!(recorded.share.as_deref(), Some("62%"));
 }
 
 #[test]

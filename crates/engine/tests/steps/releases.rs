@@ -84,6 +84,7 @@ impl Shop {
             incident: incident.id,
             fence: incident.executor_fence,
             detail: None,
+            failing_requests: None,
             transition: Box::new(Transition::Plan {
                 plan: Box::new(plan),
                 deadline: incident.deadline,

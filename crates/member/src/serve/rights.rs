@@ -4,7 +4,7 @@
 //! - Guarantees: teams only add rights. A commit reaches all clusters of its application, so an action needs the role in each.
 //! - Assumptions: all members have the same `teams`.
 
-use regraft_model::{Application, ApplicationName, ClusterName, Incident};
+use regraft_model::{Application, ApplicationName, ClusterName, Incident, TargetKey};
 use regraft_state::view::View;
 use regraft_web::documents::Permissions;
 use regraft_web::{Person, Role, Team};
@@ -71,6 +71,13 @@ impl Rights {
                 .map(|attempt| &mut attempt.plan);
             for plan in incident.plan.iter_mut().chain(earlier) {
                 regraft_remedy::hide_rendered_values(plan, |name| visible.contains(name));
+            }
+            // The failing service may be a caller of another team.
+            if let Some(details) = &mut incident.details {
+                details.failing_requests.take_if(|failing| {
+                    let key = TargetKey::new(&failing.application, &failing.cluster);
+                    !view.statuses.contains_key(&key)
+                });
             }
         }
     }

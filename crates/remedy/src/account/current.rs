@@ -1,49 +1,33 @@
-//! What the users of an incident's services suffer now. An incident stores only the symptom that opened it.
+//! What the users of an incident's services suffer now.
 
 use super::Tense;
 use super::figures::failed_share;
 use crate::explain::{affected_by, has_current_errors};
+use regraft_model::details::FailingRequests;
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::ImpactKind;
 use regraft_model::text::truncate;
-use regraft_model::{
-    ClusterName, Evidence, Finding, Incident, ObjectKey, Phase, TargetKey, Timestamp,
-};
-use serde::{Deserialize, Serialize};
+use regraft_model::{Evidence, Finding, Incident, ObjectKey, Phase, TargetKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The service with the largest share of failing requests, of those that an incident affects.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct FailingRequests {
-    /// Its cluster.
-    pub cluster: ClusterName,
-    /// Its workload.
-    pub workload: ObjectKey,
-    /// The share for people, as `62%`; absent if its source measures none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub share: Option<String>,
-    /// When they began to fail.
-    pub since: Timestamp,
+/// `62% of requests to web are failing`.
+#[must_use]
+pub fn failing_clause(failing: &FailingRequests, tense: Tense) -> String {
+    let (name, are) = (&failing.workload.name, tense.are());
+    match &failing.share {
+        Some(share) => format!("{share} of requests to {name} {are} failing"),
+        None => format!("Requests to {name} {are} failing"),
+    }
 }
 
-impl FailingRequests {
-    /// `62% of requests to web are failing`.
-    #[must_use]
-    pub fn clause(&self, tense: Tense) -> String {
-        let (name, are) = (&self.workload.name, tense.are());
-        match &self.share {
-            Some(share) => format!("{share} of requests to {name} {are} failing"),
-            None => format!("Requests to {name} {are} failing"),
-        }
-    }
-
-    /// The same as a sentence, with the cluster and the time.
-    #[must_use]
-    pub fn describe(&self, tense: Tense) -> String {
-        let (clause, start) = (self.clause(tense), tense.starting(self.since));
-        format!("{clause} in {}, {start}.", self.cluster)
-    }
+/// The same as a sentence, with the cluster and the time.
+#[must_use]
+pub fn failing_sentence(failing: &FailingRequests, tense: Tense) -> String {
+    let (clause, start) = (
+        failing_clause(failing, tense),
+        tense.starting(failing.since),
+    );
+    format!("{clause} in {}, {start}.", failing.cluster)
 }
 
 /// Brings a copy of an incident up to date for people. An incident about failing requests gets their newest figures. For any
@@ -53,11 +37,24 @@ pub fn update(
     incident: &mut Incident,
     statuses: &BTreeMap<TargetKey, TargetStatus>,
 ) -> Option<FailingRequests> {
-    let is_about_errors = incident
-        .outages()
-        .any(|(_, blame)| blame.impact.kind == ImpactKind::Errors);
-    if is_about_errors {
+    if is_about_errors(incident) {
         update_figures(incident, statuses);
+    }
+    failing_requests(incident, statuses)
+}
+
+fn is_about_errors(incident: &Incident) -> bool {
+    let mut outages = incident.outages();
+    outages.any(|(_, blame)| blame.impact.kind == ImpactKind::Errors)
+}
+
+/// The requests that fail now, if another symptom opened the incident.
+#[must_use]
+pub fn failing_requests(
+    incident: &Incident,
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
+) -> Option<FailingRequests> {
+    if is_about_errors(incident) {
         return None;
     }
     let clusters: BTreeSet<_> = incident
@@ -83,8 +80,10 @@ pub fn update(
         .into_iter()
         .max_by_key(|(_, failing)| (!failing.impact.is_uncertain, failing.impact.size))?;
     Some(FailingRequests {
+        application: worst.application,
         cluster: cluster.clone(),
         share: failed_share(&worst.impact),
+        size: worst.impact.size,
         since: worst.impact.since,
         workload: worst.workload,
     })

@@ -10,7 +10,7 @@ mod impact;
 
 pub use cause::{Reasons, cause_in_words, likely_cause, reasons};
 pub(crate) use current::update_figures;
-pub use current::{FailingRequests, update};
+pub use current::{failing_clause, failing_requests, failing_sentence, update};
 pub(crate) use figures::is_figure;
 pub use figures::{Figure, figures};
 pub use impact::{OOM_KILLED, Tense, class_name, impact, is_oom_killed, symptom, symptom_clusters};

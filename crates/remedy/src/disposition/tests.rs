@@ -84,7 +84,11 @@ fn situations() -> Vec<(&'static str, Assessment)> {
             suspect(|suspect| suspect.missing_evidence = Some(overdue)),
         ),
         (
-            "Another cause fits as well: requests were failing before the suspect was deployed, and older pods still run; or the suspect was verified, and an unchanged workload began to fail at the same time.",
+            "Requests were failing before the suspect was deployed, and older pods still run.",
+            suspect(|suspect| (suspect.doubts, suspect.is_contested) = (doubt(), true)),
+        ),
+        (
+            "The suspect was verified, and an unchanged workload began to fail at the same time.",
             suspect(|suspect| (suspect.doubts, suspect.is_contested) = (doubt(), true)),
         ),
         (

@@ -49,7 +49,10 @@ pub(crate) fn write_impact(text: &mut String, case: &Case<'_>, subject: Option<&
     let failing = account::update(&mut incident, case.statuses);
     let mut impact = account::impact(&incident, subject, Tense::Past);
     if let Some(failing) = failing {
-        impact = format!("{} {impact}", failing.describe(Tense::Past));
+        impact = format!(
+            "{} {impact}",
+            account::failing_sentence(&failing, Tense::Past)
+        );
     }
     paragraph(text, &statement(&impact));
 }

@@ -25,7 +25,7 @@ use crate::transaction::Transaction;
 use regraft_model::StepReason::{
     ClusterJoined, Committed, ExecutorChanged, Opened, Planned, Proposed, Replanned,
 };
-use regraft_model::details::{Detail, Details};
+use regraft_model::details::{Detail, Details, FailingRequests};
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{ApplicationName, Fence, IncidentId, MemberId, TargetKey};
 use regraft_model::impact::Blame;
@@ -165,6 +165,7 @@ pub(crate) fn advance(
     fence: Fence,
     transition: Transition,
     detail: Option<Detail>,
+    failing: Option<FailingRequests>,
 ) -> Result<Response, Halt> {
     let mut incident = match held(transaction, id, fence)? {
         Ok(incident) => incident,
@@ -175,6 +176,7 @@ pub(crate) fn advance(
     }
     if let Some(details) = &mut incident.details {
         note_detail(details, &transition, detail);
+        details.failing_requests = FailingRequests::worse(details.failing_requests.take(), failing);
     }
     apply_transition(transaction, &mut incident, transition)?;
 

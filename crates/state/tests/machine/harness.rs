@@ -102,6 +102,7 @@ impl Machine {
             incident: id.clone(),
             fence,
             detail: None,
+            failing_requests: None,
             transition,
         })
     }

@@ -31,6 +31,7 @@ fn an_older_executor_changes_nothing_any_more() {
         incident: id,
         fence: old,
         detail: None,
+        failing_requests: None,
         transition: Box::new(replan),
     };
     assert_eq!(machine.refused(late), RejectionReason::StaleFence);
@@ -103,6 +104,7 @@ fn messages_decide_only_for_an_incident_from_before_format_5() {
                 fence,
                 transition: Box::new(transition),
                 detail,
+                failing_requests: None,
             });
             machine.view.incidents[&id].clone()
         };

@@ -270,6 +270,7 @@ impl World {
                     incident: id,
                     fence,
                     detail: None,
+                    failing_requests: None,
                     transition: Box::new(Transition::Plan { plan, deadline }),
                 }
             }
@@ -290,6 +291,7 @@ impl World {
                 incident: id,
                 fence,
                 detail: None,
+                failing_requests: None,
                 transition: Box::new(Transition::Replan {
                     message: String::new(),
                 }),

@@ -331,7 +331,7 @@ fn with_impact(facts: Facts<'_>, incident: &Incident, plan: Option<&Plan>, news:
     let mut parts = Vec::new();
     let mut current = incident.clone();
     if let Some(failing) = account::update(&mut current, &facts.state.statuses) {
-        let clause = failing.clause(Tense::Present);
+        let clause = account::failing_clause(&failing, Tense::Present);
         parts.push(format!("{clause} in {}.", failing.cluster));
     }
     // After a repair, the incident's evidence may be out of date, and the news has the current state.

@@ -103,6 +103,7 @@ impl World {
             incident: incident.clone(),
             fence: self.view().incidents[incident].executor_fence,
             detail: None,
+            failing_requests: None,
             transition: Box::new(transition),
         })
     }
