@@ -112,12 +112,16 @@ fn no_good_release_is_proposed_on_a_first_estimate_of_the_onset_or_for_an_older_
     for name in [
         "harmful-argocd-jobs-10473",
         "outside-argocd-notebooks-10120",
-        "outside-argocd-notebooks-10320",
     ] {
         let outcome = play_one(replay, name, &Builds::default())?.to_string();
         ensure!(!outcome.contains("innocent"), "{outcome}");
     }
     Ok(())
+}
+
+#[test]
+fn a_release_that_meets_an_older_failure_gets_no_proposal_and_no_second_page() -> Result<()> {
+    expect_right(&["outside-argocd-notebooks-10320"])
 }
 
 #[test]

@@ -13,6 +13,7 @@ use regraft_model::{Object, ObjectKey, Revision, Seconds, Timestamp, TreeId};
 use regraft_remedy::identity;
 use regraft_render::{selects, unmatched_ports};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 
 /// Characters of a digest that a change keeps.
@@ -32,6 +33,45 @@ struct AppliedFiles {
     digests: Arc<Digests>,
     /// The workloads that lack a named port which their Service leads to.
     portless: Vec<ObjectKey>,
+    /// A hash of each workload's commands, arguments and environment.
+    settings: Vec<(ObjectKey, u64)>,
+}
+
+impl AppliedFiles {
+    fn of(rendered: &Rendered) -> Self {
+        let workloads = rendered.objects.iter();
+        let workloads = workloads.filter(|it| it.workload_kind().is_long_running());
+        Self {
+            tree: rendered.tree.clone(),
+            digests: Arc::clone(&rendered.digests),
+            portless: portless_workloads(&rendered.objects),
+            settings: workloads.map(|it| (it.key(), settings_hash(it))).collect(),
+        }
+    }
+
+    fn settings_of(&self, workload: &ObjectKey) -> Option<u64> {
+        let found = self.settings.iter().find(|(key, _)| key == workload);
+        found.map(|(_, hash)| *hash)
+    }
+
+    /// Adds to a change what only the files from before it can show.
+    fn compare(&self, old: &Self, change: &mut ObjectChange) {
+        let key = &change.object;
+        change.drops_port = self.portless.contains(key) && !old.portless.contains(key);
+        let settings = self.settings_of(key).zip(old.settings_of(key));
+        change.has_new_settings = settings.is_some_and(|(new, old)| new != old);
+    }
+}
+
+fn settings_hash(workload: &Object) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    let containers = workload.pod_spec()["containers"].as_array();
+    for container in containers.into_iter().flatten() {
+        for field in ["command", "args", "env"] {
+            container[field].hash(&mut hasher);
+        }
+    }
+    hasher.finish()
 }
 
 impl LastApplied {
@@ -58,23 +98,17 @@ impl LastApplied {
                 || is_read(before) != is_read(status));
         let is_new = !is_first_reading && reported.is_some_and(|tree| *tree != applied.tree);
         let same = self.0.iter().find(|files| files.tree == applied.tree);
-        let portless = same.map_or_else(
-            || portless_workloads(&rendered.objects),
-            |files| files.portless.clone(),
-        );
+        let mut files = same.cloned().unwrap_or_else(|| AppliedFiles::of(rendered));
+        files.digests = Arc::clone(&rendered.digests);
         self.0
             .retain(|files| is_new && Some(&files.tree) == reported);
         let known = self.0.first().cloned();
-        self.0.push(AppliedFiles {
-            tree: applied.tree.clone(),
-            digests: Arc::clone(&rendered.digests),
-            portless: portless.clone(),
-        });
+        self.0.push(files.clone());
         self.0.shrink_to_fit();
         if !is_new {
             return BTreeSet::new();
         }
-        let (old, was_portless) = known.map(|files| (files.digests, files.portless)).unzip();
+        let old = known.as_ref().map(|files| Arc::clone(&files.digests));
         let old = old.unwrap_or_else(|| Arc::new(verified_digests(status, rendered)));
         let changed_by = target
             .base()
@@ -89,11 +123,12 @@ impl LastApplied {
             change.cuts_off = (change.cuts_off
                 || (super::is_service(key) && has_wrong_port(&rendered.objects, key)))
                 && (!key.is_route() || target.state.supports(Feature::Onsets));
-            change.drops_port = target.state.supports(Feature::Intent)
-                && portless.contains(key)
-                && was_portless
-                    .as_ref()
-                    .is_some_and(|keys| !keys.contains(key));
+            if let Some(known) = &known
+                && target.state.supports(Feature::Intent)
+            {
+                files.compare(known, change);
+            }
+            let key = &change.object;
             !is_own_repair(target, rendered, key) && !is_veto(target, before, rendered, key)
         };
         record(
@@ -131,6 +166,7 @@ pub(super) fn record(
                 at,
                 cuts_off: cuts_off(key, to),
                 drops_port: false,
+                has_new_settings: false,
                 verification: None,
                 in_effect: None,
                 previous: None,

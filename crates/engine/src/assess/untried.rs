@@ -218,6 +218,7 @@ fn begin_first_run(status: &mut TargetStatus, key: &ObjectKey, untried: &Untried
             at: untried.since,
             cuts_off: false,
             drops_port: false,
+            has_new_settings: false,
             verification: None,
             in_effect: None,
             previous: None,

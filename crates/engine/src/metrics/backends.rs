@@ -250,6 +250,7 @@ mod tests {
             at: Default::default(),
             cuts_off: false,
             drops_port: false,
+            has_new_settings: false,
             verification: None,
             in_effect: None,
             previous: None,

@@ -108,6 +108,19 @@ fn an_incident_about_requests_follows_their_share() {
 }
 
 #[test]
+fn a_status_tells_new_settings_from_a_new_image() {
+    for (calls, expected) in [("http://db:80", false), ("http://db:81", true)] {
+        let mut world = shop();
+        world.push(&[("web", server("web", 2, calls))]);
+        world.settle("web");
+        let status = &world.view().statuses[&TargetKey::new(&"web".into(), &"eu".into())];
+        let mut changes = status.traffic.changes.iter();
+        let change = changes.rfind(|it| it.object.kind == "Deployment").unwrap();
+        assert_eq!(change.has_new_settings, expected, "{calls}");
+    }
+}
+
+#[test]
 fn a_release_stays_pending_while_errors_from_before_it_go_on() {
     // The first errors are too few for an impact. The second are those of the caller of a workload without metrics.
     for (name, calls, share) in [("web", "http://db:80", 0.02), ("db", "", 0.4)] {

@@ -26,6 +26,9 @@ pub struct ObjectChange {
     /// Whether a workload has lost a named port that its Service still leads to; since format 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub drops_port: bool,
+    /// Whether a workload's containers have another command, other arguments or another environment; since format 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_settings: bool,
     /// Set once its revision is verified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<Verification>,
@@ -72,6 +75,12 @@ impl ObjectChange {
     const MAX_ROLLOUT: Seconds = Seconds(600);
     /// The longest time from the end of a rollout to its first failure, while old pods finish their connections.
     const HANDOVER: Seconds = Seconds(12);
+
+    /// Whether it changes the settings of a program, in its pods' template or in an object that they read.
+    #[must_use]
+    pub fn changes_settings(&self) -> bool {
+        self.has_new_settings || self.object.holds_settings()
+    }
 
     /// Whether Git alone shows that callers cannot connect any more.
     #[must_use]

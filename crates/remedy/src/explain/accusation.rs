@@ -290,7 +290,7 @@ impl RankedChange {
 
     /// New settings break callers far more often than an accident falls into their restart.
     fn has_slow_restart_at_onset(&self) -> bool {
-        if self.changes.iter().any(|it| it.object.holds_settings()) {
+        if self.changes.iter().any(ObjectChange::changes_settings) {
             return false;
         }
         let is_slow = |change: &ObjectChange| {

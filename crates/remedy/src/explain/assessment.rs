@@ -7,7 +7,7 @@ use super::attempted_fix::{awaited_fix, inseparable_fix};
 use super::blame::failing_workloads;
 use super::doubts::{self, cause_elsewhere, coinciding_failure, unconfirmed_coinciding_failure};
 use super::intended::wait_for_mark;
-use super::own_change::earlier_failure;
+use super::own_change::{earlier_failure, owner_of_earlier_failure};
 use super::ownership::{is_about, owner_of_outage};
 use super::siblings::fails_with_sibling;
 use super::{Outage, current, diagnose, external_cause, findings, outages};
@@ -29,12 +29,22 @@ pub(crate) fn assess(case: &Case<'_>) -> Assessment {
     let mut assessment = if case.incident.is_outage() {
         assess_outage(case)
     } else {
-        Assessment::new(culprit_of_pods(case))
+        assess_pods(case)
     };
     if let Some(pending) = wait_for_mark(case, &assessment.culprit) {
         assessment.culprit = Culprit::Intended(pending);
     }
     assessment
+}
+
+fn assess_pods(case: &Case<'_>) -> Assessment {
+    let culprit = culprit_of_pods(case);
+    let is_contested = matches!(&culprit, Culprit::Commit(suspect) if suspect.is_contested);
+    let owner = is_contested.then(|| owner_of_earlier_failure(case));
+    Assessment {
+        owner: owner.flatten().unwrap_or(Owner::This),
+        culprit,
+    }
 }
 
 fn culprit_of_pods(case: &Case<'_>) -> Culprit {

@@ -91,9 +91,16 @@ impl Outage {
         }
     }
 
-    fn clues_without_suspect(&self) -> Vec<Clue> {
+    pub(super) fn clues_without_suspect(&self) -> Vec<Clue> {
         let origin = self.origin.workload.qualified_name();
-        let broken = self.broken_callees.iter().take(MAX_NAMED);
+        // A callee is not at fault if the calls go to the address of its old pod.
+        let has_moved = |callee: &String| {
+            self.suspects.iter().any(|suspect| {
+                suspect.odds.has(Observation::KeepsAddress)
+                    && suspect.change.object.qualified_name() == *callee
+            })
+        };
+        let broken = self.broken_callees.iter().filter(|it| !has_moved(it));
         let clue = |callee: &String| {
             Observation::CallsFail.clue(
                 Cause::Dependency,
@@ -101,7 +108,7 @@ impl Outage {
                 format!("the calls of {origin} to {callee} fail"),
             )
         };
-        broken.map(clue).collect()
+        broken.take(MAX_NAMED).map(clue).collect()
     }
 
     /// The impact, the deepest cause, and the nearest commit, for a page.

@@ -1,15 +1,18 @@
 //! The evidence for and against the commits that changed a failing workload itself.
 
 use super::attempted_fix::do_earlier_pods_fail;
+use super::ownership::owner_behind;
 use super::victims::{is_callee, outside};
-use super::{Graph, blamed, evidence_against_proposal};
+use super::{Graph, Outage, blamed, evidence_against_proposal};
 use crate::case::{Basis, Case};
+use crate::disposition::Owner;
 use crate::guards::{clusters, status};
 use crate::reasons::Doubt;
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::Change;
 use regraft_model::{
-    Cause, Clue, ClusterName, FailureClass, Finding, Observation, Phase, Ratio, StepReason,
+    Cause, Clue, ClusterName, FailureClass, Finding, ObjectKey, Observation, Phase, Ratio,
+    StepReason,
 };
 use std::cell::LazyCell;
 
@@ -149,6 +152,14 @@ pub(super) fn earlier_failure(case: &Case<'_>) -> Option<Doubt> {
     earlier.collect::<Option<Vec<_>>>()?.pop()
 }
 
+/// The incident that deals with the [`earlier_failure`], so that the new pods cause no second page.
+pub(super) fn owner_of_earlier_failure(case: &Case<'_>) -> Option<Owner> {
+    earlier_failure(case)?;
+    let mut outages =
+        blamed(case).flat_map(|(_, finding)| outages_around(case, &finding.symptom.workload));
+    outages.find_map(|outage| owner_behind(case, &outage))
+}
+
 /// Requests that began to fail at another time than the release. New pods may meet an older fault at their start, and ready ones
 /// may follow a dependency that fails later.
 fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<(Observation, String)> {
@@ -159,37 +170,40 @@ fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<(Observation, Strin
     ) {
         return None;
     }
+    outages_around(case, workload).iter().find_map(|outage| {
+        let first = status(case, &outage.cluster)?.traffic.unverified().next()?;
+        let mut changes = status(case, &outage.cluster)?.traffic.unverified();
+        let onset = &outage
+            .failing()
+            .find(|failing| failing.impact.has_dated_errors())?
+            .impact;
+        let has_served_well =
+            changes.all(|change| change.precedes(onset) && !change.coincides_with(onset));
+        if has_served_well && finding.symptom.class == FailureClass::NotReady {
+            return Some((Observation::HealthyAtFirst, String::new()));
+        }
+        let earlier = outage.failing().find(|failing| {
+            failing.impact.has_dated_errors() && !first.precedes(&failing.impact)
+        })?;
+        Some((Observation::FailedBefore, earlier.workload.qualified_name()))
+    })
+}
+
+/// The outages that a workload has a part in, or whose failing callee it may share.
+fn outages_around(case: &Case<'_>, workload: &ObjectKey) -> Vec<Outage> {
     let clusters = case.incident.targets.keys().collect();
-    let outages = crate::outages_in(&clusters, case.statuses, case.incidents.iter().copied());
+    let mut outages = crate::outages_in(&clusters, case.statuses, case.incidents.iter().copied());
+    outages.retain(|outage| {
+        let service =
+            status(case, &outage.cluster).and_then(|status| status.traffic.service(workload));
+        let shares_callee =
+            service.is_some_and(|service| !service.calls.is_disjoint(&outage.callees));
+        outage.has(workload)
+            || (shares_callee
+                && outage.origin.workload.namespace == workload.namespace
+                && outage.prime_suspect().is_none())
+    });
     outages
-        .iter()
-        .filter(|outage| {
-            let service =
-                status(case, &outage.cluster).and_then(|status| status.traffic.service(workload));
-            let shares_callee =
-                service.is_some_and(|service| !service.calls.is_disjoint(&outage.callees));
-            outage.has(workload)
-                || (shares_callee
-                    && outage.origin.workload.namespace == workload.namespace
-                    && outage.prime_suspect().is_none())
-        })
-        .find_map(|outage| {
-            let first = status(case, &outage.cluster)?.traffic.unverified().next()?;
-            let mut changes = status(case, &outage.cluster)?.traffic.unverified();
-            let onset = &outage
-                .failing()
-                .find(|failing| failing.impact.has_dated_errors())?
-                .impact;
-            let has_served_well =
-                changes.all(|change| change.precedes(onset) && !change.coincides_with(onset));
-            if has_served_well && finding.symptom.class == FailureClass::NotReady {
-                return Some((Observation::HealthyAtFirst, String::new()));
-            }
-            let earlier = outage.failing().find(|failing| {
-                failing.impact.has_dated_errors() && !first.precedes(&failing.impact)
-            })?;
-            Some((Observation::FailedBefore, earlier.workload.qualified_name()))
-        })
 }
 
 /// A cluster in which the same files work. With `partialFailure: Revert`, people have decided that this does not count.

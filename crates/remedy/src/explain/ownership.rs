@@ -86,15 +86,19 @@ pub(super) fn owner_of_outage_behind(case: &Case<'_>) -> Option<Owner> {
     let is_ours =
         |outage: &&Outage| subjects_in(incident, &outage.cluster).any(|key| outage.has(key));
     let all = outages(case.statuses, case.incidents.iter().copied());
-    all.iter().filter(is_ours).find_map(|outage| {
-        match handlers(case, outage).find(|other| other.is_outage()) {
-            // An undecided one without a suspect waits for this incident.
-            Some(other) if other.phase != Phase::Open || outage.prime_suspect().is_some() => {
-                Some(owned_by(case, other))
-            }
-            _ => suspects_incident(case, outage).or_else(|| earlier_page(case, outage)),
+    let mut ours = all.iter().filter(is_ours);
+    ours.find_map(|outage| owner_behind(case, outage))
+}
+
+/// The incident that deals with an outage for which the pods of this one fail.
+pub(super) fn owner_behind(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
+    match handlers(case, outage).find(|other| other.is_outage()) {
+        // An undecided one without a suspect waits for this incident.
+        Some(other) if other.phase != Phase::Open || outage.prime_suspect().is_some() => {
+            Some(owned_by(case, other))
         }
-    })
+        _ => suspects_incident(case, outage).or_else(|| earlier_page(case, outage)),
+    }
 }
 
 /// The page for the same workloads in the same outage. Pods that hang first, and crash later, are one fault.

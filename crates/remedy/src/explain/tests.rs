@@ -82,6 +82,7 @@ impl Fleet {
             at: Timestamp(ONSET.0 + 1000 * after_onset_s),
             cuts_off: false,
             drops_port: false,
+            has_new_settings: false,
             verification: None,
             in_effect: None,
             previous: None,

@@ -204,6 +204,7 @@ fn the_failing_pods_that_a_fix_replaces_do_not_clear_the_release_that_they_run()
             at: at(seconds),
             cuts_off: false,
             drops_port: false,
+            has_new_settings: false,
             verification: None,
             in_effect,
             previous: None,

@@ -117,6 +117,10 @@ fn a_release_behind_a_headless_service_may_only_have_moved() {
     fleet.check(&["web: page"]);
     let page = fleet.outage().describe();
     assert!(page.contains("restart its callers"), "{page}");
+    fleet.service("eu", "web").failing_calls = ["shop/api".to_owned()].into();
+    let outage = fleet.outage();
+    assert!(outage.broken_callees.contains("shop/api"));
+    assert_eq!(outage.clues_without_suspect(), []);
 }
 
 #[test]
@@ -144,6 +148,9 @@ fn a_slow_restart_with_new_settings_is_to_blame() {
     let fleet = Fleet::default().with("eu", "web>db").counted("web");
     let mut fleet = fleet.rolled_out("db", [-9, -9, 30]);
     fleet.check(&["web: propose db"]);
+    fleet.change("db").has_new_settings = true;
+    fleet.check(&["web: revert db"]);
+    fleet.change("db").has_new_settings = false;
     let changes = &mut fleet.status("eu", "db").traffic.changes;
     changes.push(ObjectChange {
         object: key("", "ConfigMap", "shop"),

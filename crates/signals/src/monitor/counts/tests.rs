@@ -20,6 +20,7 @@ fn release() -> [NearbyChange; 1] {
         at: at(0),
         cuts_off: false,
         drops_port: false,
+        has_new_settings: false,
         verification: None,
         previous: None,
         in_effect: Some(InEffect {
