@@ -37,7 +37,10 @@ impl MemberState {
 
 /// Whether every member reads a detail of this incident.
 pub(crate) fn knows_detail(state: &MemberState, incident: &Incident, detail: &Detail) -> bool {
-    let is_newer = matches!(detail, Detail::Withdrawn | Detail::NoRelief);
+    let is_newer = matches!(
+        detail,
+        Detail::Withdrawn | Detail::NoRelief | Detail::PagedIn(_)
+    );
     incident.details.is_some() && (!is_newer || state.supports(Feature::Intent))
 }
 
@@ -171,6 +174,7 @@ pub(crate) fn downgrade_decision(state: &MemberState, mut decision: Decision) ->
                 "its action ({}) can start only once all members are upgraded",
                 plan.action
             ),
+            paged_in: None,
             guards: Vec::new(),
             rejected: Vec::new(),
         };

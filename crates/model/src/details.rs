@@ -16,6 +16,8 @@ use std::collections::BTreeMap;
 
 /// The field of an alert in a finding's evidence, and its prefix in a signal's evidence.
 pub const ALERT: &str = "alert";
+/// The reason of an incident that ends without a page, because another one has paged for the same failure.
+pub const ALREADY_PAGED: &str = "AlreadyPaged";
 
 /// The newest value of each fact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +38,7 @@ pub struct Details {
     /// When each cluster but the first joined it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub joined: BTreeMap<ClusterName, Timestamp>,
-    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6, as the next three.
+    /// The incident in which the reverted release failed again, after a person had brought it back; since format 6, as the next four.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_again_in: Option<IncidentId>,
     /// Whether the newest step `Replanned` has withdrawn a proposal, because the evidence had turned against it.
@@ -48,6 +50,9 @@ pub struct Details {
     /// The worst failure of requests at any of its steps, if another symptom opened the incident.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failing_requests: Option<FailingRequests>,
+    /// The incident whose page has stood in for this one's, while its failure went on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paged_in: Option<IncidentId>,
 }
 
 /// The service with the largest share of failing requests, of those that an incident affects.
@@ -91,6 +96,8 @@ pub enum Detail {
     Withdrawn,
     /// Sets [`Details::no_relief`].
     NoRelief,
+    /// Sets [`Details::paged_in`], and the end reason [`ALREADY_PAGED`].
+    PagedIn(IncidentId),
 }
 
 impl Incident {
@@ -103,6 +110,12 @@ impl Incident {
                 Some(details) => details.end_reason.as_deref() == Some(reason),
                 None => Outcome::message_has_reason(&outcome.message, reason),
             })
+    }
+
+    /// The incident whose page has stood in for this one's.
+    #[must_use]
+    pub fn paged_in(&self) -> Option<&IncidentId> {
+        self.details.as_ref()?.paged_in.as_ref()
     }
 
     /// The newest of these incidents that has committed the revert of the release that fails in this one.

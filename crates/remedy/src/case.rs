@@ -11,8 +11,8 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::plan::Rejected;
 use regraft_model::{
-    Application, ApplicationName, Commit, Edit, Fleet, GuardResult, Incident, Plan, PlanId,
-    Revision, SourceTree, StepReason, TargetKey, Timestamp, TreeId,
+    Application, ApplicationName, Commit, Edit, Fleet, GuardResult, Incident, IncidentId, Plan,
+    PlanId, Revision, SourceTree, StepReason, TargetKey, Timestamp, TreeId,
 };
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -199,6 +199,8 @@ pub enum Decision {
         guards: Vec<GuardResult>,
         /// The rejected alternatives, with their reasons.
         rejected: Vec<Rejected>,
+        /// The incident that has paged for the same failure, so that this one does not.
+        paged_in: Option<IncidentId>,
     },
 }
 

@@ -72,8 +72,8 @@ pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undo
 pub use explain::bottleneck::bottleneck;
 pub use explain::{
     Failing, Graph, MANY_IN_CLUSTER, Outage, PrimeSuspect, Recovery, Slow, Told, diagnose,
-    evidence_against_proposal, is_covered, is_repaired_by, last_working, may_start_outage,
-    next_action, outages, outages_in, people_know, recovery, suspects,
+    evidence_against_proposal, is_covered, is_failure_over, is_repaired_by, last_working,
+    may_start_outage, next_action, outages, outages_in, people_know, recovery, suspects,
 };
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{

@@ -251,6 +251,7 @@ fn checked(case: &Case<'_>, revert: &Revert<'_>, plan: Plan) -> Decision {
         message,
         guards: plan.guards,
         rejected: plan.rejected,
+        paged_in: None,
     }
 }
 
@@ -285,6 +286,7 @@ pub(crate) fn stopped(stop: Stop, guards: Vec<GuardResult>) -> Decision {
             message,
             guards,
             rejected: vec![rollback::restart_rejected()],
+            paged_in: None,
         },
     }
 }
@@ -310,6 +312,7 @@ pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
                 message: refusal.message.clone(),
             }],
             guards,
+            paged_in: None,
         };
     }
     let waits: Vec<(Timestamp, &str)> = guards

@@ -9,8 +9,7 @@ use regraft_model::{
 };
 use std::fmt;
 
-/// The reason of an escalation that pages nobody, because another incident has paged for the same fault.
-pub const ALREADY_PAGED: &str = "AlreadyPaged";
+pub use regraft_model::details::ALREADY_PAGED;
 
 /// A reason to let a person decide about a revert: a row of the table of weights, with the figures of this failure.
 #[derive(Clone, Debug, PartialEq, Eq)]

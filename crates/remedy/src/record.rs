@@ -282,6 +282,7 @@ impl From<Decision> for Decided {
                 message,
                 guards,
                 rejected,
+                ..
             } => Self::Escalation {
                 reason,
                 message,

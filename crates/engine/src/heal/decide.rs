@@ -125,10 +125,12 @@ impl Remediation {
                 message,
                 guards,
                 rejected,
+                paged_in,
             } => {
                 count_guards(&guards, step.out);
                 self.decisions.escalated_for = Some(reason.clone());
-                step.detail = Some(Detail::EndReason(reason.clone()));
+                let stand_in = paged_in.and_then(|other| step.stand_in(other));
+                step.detail = stand_in.or_else(|| Some(Detail::EndReason(reason.clone())));
                 Some(Transition::End {
                     outcome: if reason == regraft_remedy::ALREADY_PAGED {
                         OutcomeKind::Expired

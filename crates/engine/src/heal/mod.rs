@@ -34,6 +34,7 @@ mod review;
 mod score;
 mod signals;
 mod silence;
+mod stand_in;
 mod storm;
 mod trial;
 mod verify;
@@ -71,6 +72,7 @@ pub(crate) struct Healer {
     remediations: BTreeMap<IncidentId, Remediation>,
     author_searches: BTreeMap<regraft_model::PlanId, bots::AuthorSearch>,
     alertmanagers: Vec<Alertmanager>,
+    stand_ins: stand_in::StandIns,
     /// When a policy report may next open an incident.
     next_reported_at: Timestamp,
 }
@@ -131,6 +133,7 @@ impl Healer {
         for incident in mine {
             self.step_incident(facts, incident, out);
         }
+        self.stand_ins.follow(facts);
         detect_vetoes(self, facts, out);
     }
 
@@ -141,6 +144,7 @@ impl Healer {
     /// Forgets all pauses and deadlines, after the clock has jumped.
     pub(crate) fn reset(&mut self) {
         self.remediations.clear();
+        self.stand_ins = stand_in::StandIns::default();
     }
 
     fn step_incident(&mut self, facts: Facts<'_>, incident: &Incident, out: &mut Outbox) {

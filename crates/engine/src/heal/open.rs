@@ -7,7 +7,7 @@ use crate::assess::recovered_since;
 use crate::deployed::Deployed;
 use crate::{Facts, Feature, Intent, MemberState, Outbox};
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::{Finding, Incident, Phase, Timestamp, TreeId};
+use regraft_model::{Finding, Incident, IncidentId, Phase, Timestamp, TreeId};
 use regraft_remedy::{Told, people_know};
 use regraft_state::command::{Command, Fault};
 
@@ -31,7 +31,8 @@ impl Healer {
             return;
         };
         let name = &status.key.application;
-        if is_known_fault(facts.state, status, &applied.tree) {
+        let has_lapsed = |id: &IncidentId| self.stand_ins.has_lapsed(id, facts.now);
+        if is_known_fault(facts.state, status, &applied.tree, has_lapsed) {
             return;
         }
         let covers_fault = |open: &Incident| {
@@ -80,16 +81,22 @@ impl Healer {
 }
 
 /// Whether people already know of this fault, and it has neither recovered nor changed since.
-fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> bool {
+fn is_known_fault(
+    state: &MemberState,
+    status: &TargetStatus,
+    tree: &TreeId,
+    has_lapsed: impl Fn(&IncidentId) -> bool,
+) -> bool {
     let name = &status.key.application;
     let closed = state.closed.get(&(name.clone(), tree.clone()));
+    let closed = closed.filter(|closed| !has_lapsed(&closed.incident));
     let verified = status.verified.as_ref();
     if closed.is_some_and(|closed| !closed.is_over(&status.findings, verified)) {
         return true;
     }
     let all = state.incidents.values();
     let own: Vec<&Incident> = all
-        .filter(|incident| incident.application == *name)
+        .filter(|incident| incident.application == *name && !has_lapsed(&incident.id))
         .collect();
     status.findings.iter().all(|finding| {
         let since = finding.trouble.as_ref().map(|trouble| trouble.since);

@@ -1,6 +1,6 @@
 //! Failing requests show in every incident, and keep a release pending.
 
-use crate::scenarios::services::{Services, server};
+use crate::scenarios::services::{NODES, Services, server};
 use crate::world::metrics::series;
 use regraft_engine::{Event, Moment};
 use regraft_model::config::MetricsSpec;
@@ -14,11 +14,15 @@ const REQUESTS_PER_S: f64 = 20.0;
 
 /// `web` calls `db`, which has no metrics. regraft only observes, and has seen ten minutes without an error.
 fn shop() -> Services {
+    shop_in("observe")
+}
+
+fn shop_in(mode: &str) -> Services {
     let applications = [
         ("web", server("web", 1, "http://db:80")),
         ("db", server("db", 1, "")),
     ];
-    let mut world = Services::with("observe", "", &applications);
+    let mut world = Services::with(mode, "", &applications);
     serve(&mut world, 10, 0.0);
     world
 }
@@ -137,4 +141,47 @@ fn a_release_stays_pending_while_errors_from_before_it_go_on() {
         serve(&mut world, 15, 0.0);
         assert_eq!(verdict(&world), ReleaseVerdict::Good, "{name}");
     }
+}
+
+/// `web` has failed for a reason outside Git, and regraft has paged. Then a release of `web` cannot start.
+fn release_during_paged_outage() -> Services {
+    let mut world = shop_in("auto");
+    serve(&mut world, 15, 0.62);
+    world.push(&[("web", server("web", 2, "http://db:80"))]);
+    let crashing = world.crashing("cannot load the price list");
+    world.pod("web", NODES[0], crashing);
+    serve(&mut world, 10, 0.62);
+    let incidents = world.incidents_of("web");
+    assert_eq!(incidents.len(), 2, "{incidents:#?}");
+    assert_eq!(
+        incidents[1].paged_in(),
+        Some(&incidents[0].id),
+        "{incidents:#?}"
+    );
+    world
+}
+
+#[test]
+fn a_release_that_still_crashes_after_a_paged_outage_is_reverted() {
+    let mut world = release_during_paged_outage();
+    serve(&mut world, 6, 0.0);
+    assert_eq!(
+        world.incidents_of("web").len(),
+        2,
+        "its pod may still be in its back-off"
+    );
+    serve(&mut world, 9, 0.0);
+    let incidents = world.incidents_of("web");
+    assert_eq!(incidents.len(), 3, "{incidents:#?}");
+    assert!(incidents[2].committed.is_some(), "{:#?}", incidents[2]);
+}
+
+#[test]
+fn a_release_that_starts_after_a_paged_outage_and_its_back_off_stays() {
+    let mut world = release_during_paged_outage();
+    serve(&mut world, 5, 0.0);
+    world.settle("web");
+    serve(&mut world, 15, 0.0);
+    let incidents = world.incidents_of("web");
+    assert_eq!(incidents.len(), 2, "{incidents:#?}");
 }

@@ -112,6 +112,21 @@ pub fn recovery(
     }
 }
 
+/// Whether fresh evidence shows that all failures of an incident are over, in all of its clusters.
+#[must_use]
+pub fn is_failure_over(statuses: &BTreeMap<TargetKey, TargetStatus>, incident: &Incident) -> bool {
+    let is_over = |cluster: &ClusterName, finding: &Finding| match &finding.outage {
+        Some(blame) => recovery(statuses, cluster, blame) == Recovery::Over,
+        None => {
+            let workload = finding.symptom.workload.to_string();
+            let status = statuses.get(&TargetKey::new(&incident.application, cluster));
+            status.is_some_and(|it| it.is_judged() && !it.troubles.contains_key(&workload))
+        }
+    };
+    let mut targets = incident.targets.iter();
+    targets.all(|(cluster, findings)| findings.iter().all(|finding| is_over(cluster, finding)))
+}
+
 impl Outage {
     /// The applications that should have an incident for it now: that of the prime suspect, or else the origin's. An application
     /// that never `pages` cannot speak for the origin's users.

@@ -1,6 +1,6 @@
 //! Finds out whether a failure is the effect of a commit that its author has marked as intended.
 //!
-//! Guarantees: no wait outlasts the mark by more than [`RECOVERY`]. The mark counts from the arrival of the commit, or from an
+//! Guarantees: no wait outlasts the mark by more than [`LONGEST_BACK_OFF`]. The mark counts from the arrival of the commit, or from an
 //! earlier start of the failure, and never by the committer's clock.
 
 use super::suspects::SYNC;
@@ -15,12 +15,9 @@ use crate::later_commits::narrowed;
 use crate::reasons::{Pending, WaitReason};
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
+use regraft_model::restart::LONGEST_BACK_OFF;
 use regraft_model::waiting::{intended_until, was_intended};
-use regraft_model::{Commit, Incident, Observation, Seconds, Timestamp};
-
-/// After the commit that ends an intended outage, crashed callers start again within this time: the kubelet's longest back-off,
-/// and a bit.
-const RECOVERY: Seconds = Seconds(330);
+use regraft_model::{Commit, Incident, Observation, Timestamp};
 
 /// The wait for the end of a mark that covers the incident's failure.
 pub(super) fn wait_for_mark(case: &Case<'_>, culprit: &Culprit) -> Option<Pending> {
@@ -97,7 +94,7 @@ fn recovered_by(case: &Case<'_>) -> Option<Timestamp> {
         }
         latest = latest.max(applied.at);
     }
-    Some(latest.plus(RECOVERY))
+    Some(latest.plus(LONGEST_BACK_OFF))
 }
 
 /// The wait of an incident whose workloads fail because they call a service that another incident knows as stopped on purpose.
@@ -107,7 +104,7 @@ pub(super) fn wait_of_victim(case: &Case<'_>) -> Option<Pending> {
             return None;
         }
         let until = match other.ended_at {
-            Some(at) => at.plus(RECOVERY),
+            Some(at) => at.plus(LONGEST_BACK_OFF),
             None => intended_until(other)?,
         };
         (case.now < until && is_victim_of(case, other))

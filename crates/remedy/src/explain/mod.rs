@@ -46,7 +46,7 @@ pub(crate) use blame::{began_with_blamed, blamed, findings, repaired, suspect_ob
 pub use diagnosis::{diagnose, suspects};
 pub(crate) use diagnosis::{in_words, of_signal};
 pub use graph::{Graph, may_start_outage};
-pub use incidents::{Recovery, recovery};
+pub use incidents::{Recovery, is_failure_over, recovery};
 pub use last_working::last_working;
 pub use latency::Slow;
 pub(crate) use own_change::{current, external_cause, external_cause_in, only_release_fails};

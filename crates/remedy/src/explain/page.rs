@@ -26,10 +26,17 @@ pub(crate) fn page(
         message: message.clone(),
         guards: results,
         rejected: Vec::new(),
+        paged_in: None,
     };
     let refusal = guards::result(Guard::Evidence, Answer::Refused, &message);
     match reason {
-        PageReason::AlreadyPaged(_) => stopped(Stop::escalate(word, &message), results),
+        PageReason::AlreadyPaged(other) => {
+            let mut decision = stopped(Stop::escalate(word, &message), results);
+            if let Decision::Escalate { paged_in, .. } = &mut decision {
+                *paged_in = Some(other.clone());
+            }
+            decision
+        }
         PageReason::ExternalCause(_) | PageReason::TimedOut(WaitReason::ExternalCause(_)) => {
             results.push(refusal);
             let mut decision = held_back(results);
@@ -89,6 +96,7 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
         message,
         guards,
         rejected,
+        paged_in,
     } = decision
     else {
         return decision;
@@ -112,7 +120,8 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
     let cause = diagnosis
         .likeliest()
         .filter(|likeliest| likeliest.cause != Cause::Change);
-    let (reason, message) = match (covering_incident(case, cause), cause) {
+    let covering = covering_incident(case, cause);
+    let (reason, message) = match (covering, cause) {
         (Some(other), _) if other.is_open() => {
             let reason = WaitReason::OtherIncident(other.id.clone());
             return wait(case, format!("{reason}, and {}", named(&diagnosis)), guards);
@@ -147,6 +156,7 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
         message,
         guards,
         rejected,
+        paged_in: covering.map(|other| other.id.clone()).or(paged_in),
     }
 }
 

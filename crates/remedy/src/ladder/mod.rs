@@ -229,6 +229,7 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, results: &[GuardRes
         message,
         guards,
         rejected,
+        paged_in: None,
     }
 }
 
@@ -240,6 +241,7 @@ fn page(case: &Case<'_>, class: SignalClass, guards: Vec<GuardResult>) -> Option
         message: described(Trigger { cluster, signal }, &of_signal(signal)),
         guards,
         rejected: vec![],
+        paged_in: None,
     })
 }
 

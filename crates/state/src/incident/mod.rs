@@ -25,7 +25,7 @@ use crate::transaction::Transaction;
 use regraft_model::StepReason::{
     ClusterJoined, Committed, ExecutorChanged, Opened, Planned, Proposed, Replanned,
 };
-use regraft_model::details::{Detail, Details, FailingRequests};
+use regraft_model::details::{ALREADY_PAGED, Detail, Details, FailingRequests};
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{ApplicationName, Fence, IncidentId, MemberId, TargetKey};
 use regraft_model::impact::Blame;
@@ -63,6 +63,13 @@ pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Re
         }
         // People must hear of each outage. A guard still refuses to repair closed inputs.
         if !Finding::are_outages(&fault.findings) {
+            let closer: Option<Incident> =
+                transaction.get(&table::incident(prefix::INCIDENTS, &known.incident))?;
+            if closer.is_some_and(|closer| closer.paged_in().is_some()) {
+                // Nobody has decided about these inputs, and they have outlasted the failure that seemed to explain them.
+                transaction.delete(closed);
+                return join_or_create(transaction, fault);
+            }
             let message = format!(
                 "these inputs were closed by {}: commit a change first",
                 known.incident
@@ -195,6 +202,10 @@ fn note_detail(details: &mut Details, transition: &Transition, detail: Option<De
         (Wait { .. }, Some(Detail::ProposingOn(branch))) => details.proposing_on = Some(branch),
         (Wait { .. }, Some(Detail::SilencedIn(name))) => details.silenced_in = Some(name),
         (End { .. }, Some(Detail::EndReason(reason))) => details.end_reason = Some(reason),
+        (End { .. }, Some(Detail::PagedIn(other))) => {
+            details.end_reason = Some(ALREADY_PAGED.to_owned());
+            details.paged_in = Some(other);
+        }
         _ => {}
     }
 }
