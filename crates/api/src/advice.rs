@@ -45,6 +45,11 @@ pub fn late_push(incident: &Incident) -> String {
 
 /// After regraft has left it to people.
 pub(crate) fn left_to_people(incident: &Incident) -> String {
+    if let Some(other) = incident.paged_in() {
+        return format!(
+            "see incident {other}. If the pods still fail some minutes after its failure is over, regraft opens a new incident."
+        );
+    }
     if incident.was_made_worse() && incident.request.is_some() {
         return "the older revision fails too. Find out why before you roll back again.".to_owned();
     }

@@ -83,7 +83,7 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         (_, Some(OutcomeKind::Escalated)) => format!("{name} needs attention"),
         (_, Some(OutcomeKind::Expired)) if is_victim => {
-            format!("{name} is affected by another incident, which has already paged")
+            format!("{name} is affected by the failure of another incident")
         }
         (_, Some(OutcomeKind::Expired)) if is_shadow => {
             format!("regraft would {to_do}, and nobody acted in time")

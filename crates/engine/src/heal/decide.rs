@@ -246,7 +246,8 @@ impl Remediation {
         let frozen = frozen(step.state, step.sources, application);
         let suspended = step.state.why_suspended(&application.name);
         let incidents = planted::hide_suspects(step.state);
-        let incidents: Vec<&Incident> = incidents.values().collect();
+        let mut incidents: Vec<&Incident> = incidents.values().collect();
+        incidents.retain(|other| !step.replaces(other));
         let vetoes = step.state.vetoes.keys().cloned().collect();
         let closed = step.state.closed.keys().cloned().collect();
         let storm = step.storm();

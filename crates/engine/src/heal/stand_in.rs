@@ -7,8 +7,8 @@
 //! good release for its back-off. A member that restarts only waits longer.
 
 use super::Step;
-use crate::Facts;
 use crate::compat::knows_detail;
+use crate::{Facts, MemberState};
 use regraft_model::details::Detail;
 use regraft_model::{Incident, IncidentId, Timestamp, restart};
 use regraft_remedy::is_failure_over;
@@ -27,8 +27,7 @@ impl StandIns {
         let state = facts.state;
         let known = std::mem::take(&mut self.due_at);
         for incident in state.incidents.values() {
-            let paged = incident.paged_in().and_then(|id| state.incidents.get(id));
-            if !paged.is_some_and(|paged| is_failure_over(&state.statuses, paged)) {
+            if !is_paged_failure_over(state, incident) {
                 continue;
             }
             let Some(application) = facts.sources.application(&incident.application) else {
@@ -53,6 +52,18 @@ impl Step<'_> {
         let goes_on = |paged: &Incident| !is_failure_over(&self.state.statuses, paged);
         let is_awaited = self.state.incidents.get(&other).is_some_and(goes_on);
         let detail = Detail::PagedIn(other);
-        (is_awaited && knows_detail(self.state, self.incident, &detail)).then_some(detail)
+        let is_untouched = self.incident.attempts.is_empty();
+        (is_awaited && is_untouched && knows_detail(self.state, self.incident, &detail))
+            .then_some(detail)
     }
+
+    /// Whether another incident of the application relied on the page for a failure that is over. It has told nobody itself.
+    pub(super) fn replaces(&self, other: &Incident) -> bool {
+        other.application == self.incident.application && is_paged_failure_over(self.state, other)
+    }
+}
+
+fn is_paged_failure_over(state: &MemberState, incident: &Incident) -> bool {
+    let paged = incident.paged_in().and_then(|id| state.incidents.get(id));
+    paged.is_some_and(|paged| is_failure_over(&state.statuses, paged))
 }

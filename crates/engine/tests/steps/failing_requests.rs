@@ -185,3 +185,38 @@ fn a_release_that_starts_after_a_paged_outage_and_its_back_off_stays() {
     let incidents = world.incidents_of("web");
     assert_eq!(incidents.len(), 2, "{incidents:#?}");
 }
+
+#[test]
+fn a_caller_that_still_crashes_after_its_database_is_back_pages() {
+    let mut world = shop_in("auto");
+    world.crash("db", "panic");
+    world.wait(1);
+    world.crash("web", "");
+    serve(&mut world, 6, 1.0);
+    world.settle("db");
+    serve(&mut world, 5, 1.0);
+    assert_eq!(world.pages.len(), 1, "{:#?}", world.pages);
+    serve(&mut world, 4, 1.0);
+    assert_eq!(world.pages.len(), 2, "{:#?}", world.pages);
+}
+
+#[test]
+fn a_release_that_crashes_beside_a_crashed_database_is_decided_when_that_is_back() {
+    let mut world = shop_in("auto");
+    world.crash("db", "panic");
+    serve(&mut world, 10, 1.0);
+    world.push(&[("web", server("web", 2, "http://db:80"))]);
+    let crashing = world.crashing("cannot load the price list");
+    world.pod("web", NODES[0], crashing);
+    serve(&mut world, 5, 1.0);
+    world.settle("db");
+    serve(&mut world, 5, 0.0);
+    assert_eq!(
+        (world.pages.len(), world.git.pushes().len()),
+        (1, 0),
+        "{:#?}",
+        world.pages
+    );
+    serve(&mut world, 4, 0.0);
+    assert_eq!(world.git.pushes(), ["main"]);
+}

@@ -1,7 +1,7 @@
 //! The evidence for and against the commits that changed a failing workload itself.
 
 use super::attempted_fix::do_earlier_pods_fail;
-use super::ownership::owner_behind;
+use super::ownership::owner_of_older_outage;
 use super::victims::{is_callee, outside};
 use super::{Graph, Outage, blamed, evidence_against_proposal};
 use crate::case::{Basis, Case};
@@ -157,7 +157,7 @@ pub(super) fn owner_of_earlier_failure(case: &Case<'_>) -> Option<Owner> {
     earlier_failure(case)?;
     let mut outages =
         blamed(case).flat_map(|(_, finding)| outages_around(case, &finding.symptom.workload));
-    outages.find_map(|outage| owner_behind(case, &outage))
+    outages.find_map(|outage| owner_of_older_outage(case, &outage))
 }
 
 /// Requests that began to fail at another time than the release. New pods may meet an older fault at their start, and ready ones

@@ -90,8 +90,17 @@ pub(super) fn owner_of_outage_behind(case: &Case<'_>) -> Option<Owner> {
     ours.find_map(|outage| owner_behind(case, outage))
 }
 
+/// The incident that deals with an outage that a release has met. Once that one has decided, the release's incident ends: if it
+/// waited, it would take pods in their back-off for a bad release as soon as the outage is over.
+pub(super) fn owner_of_older_outage(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
+    let has_decided = |other: &&Incident| other.phase != Phase::Open && other.paged_in().is_none();
+    let decided = handlers(case, outage).find(has_decided);
+    let owner = decided.map(|other| Owner::AlreadyPaged(other.id.clone()));
+    owner.or_else(|| owner_behind(case, outage))
+}
+
 /// The incident that deals with an outage for which the pods of this one fail.
-pub(super) fn owner_behind(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
+fn owner_behind(case: &Case<'_>, outage: &Outage) -> Option<Owner> {
     match handlers(case, outage).find(|other| other.is_outage()) {
         // An undecided one without a suspect waits for this incident.
         Some(other) if other.phase != Phase::Open || outage.prime_suspect().is_some() => {

@@ -31,7 +31,15 @@ pub(crate) fn page(
     let refusal = guards::result(Guard::Evidence, Answer::Refused, &message);
     match reason {
         PageReason::AlreadyPaged(other) => {
-            let mut decision = stopped(Stop::escalate(word, &message), results);
+            let is_open = case
+                .incidents
+                .iter()
+                .any(|it| it.id == *other && it.is_open());
+            let message = match is_open {
+                true => WaitReason::OtherIncident(other.clone()).to_string(),
+                false => message.clone(),
+            };
+            let mut decision = stopped(Stop::escalate(word, message), results);
             if let Decision::Escalate { paged_in, .. } = &mut decision {
                 *paged_in = Some(other.clone());
             }
