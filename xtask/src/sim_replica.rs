@@ -43,6 +43,9 @@ pub(crate) struct Options {
     /// Processes that share them; each is on one core
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=JOBS_MAX))]
     jobs: u64,
+    /// With `regions`: round trips of 80, 150 and 230 ms, with jitter and loss
+    #[arg(long, default_value = "local", value_parser = ["local", "regions"])]
+    network: String,
 }
 
 /// What seeds came to, as a process tells it.
@@ -81,7 +84,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
                 let (program, told) = (&program, told.clone());
                 let first = share.0;
                 scope.spawn(move || {
-                    simulate(program, *share, &|said| {
+                    simulate(program, &options.network, *share, &|said| {
                         // Nobody listens any more: the run is over.
                         let _ = told.send((first, said));
                     })
@@ -125,11 +128,17 @@ fn shares(options: &Options) -> Vec<(u64, u64)> {
 }
 
 /// Runs one process to its end. It ends with an error where a seed is broken, which is told; anything else is a failure.
-fn simulate(program: &Path, (first, count): (u64, u64), tell: &dyn Fn(Said)) -> Result<()> {
+fn simulate(
+    program: &Path,
+    network: &str,
+    (first, count): (u64, u64),
+    tell: &dyn Fn(Said),
+) -> Result<()> {
     let mut child = Command::new(program)
         .args(["--exact", TEST, "--nocapture"])
         .env("SIMULATION_SEED", first.to_string())
         .env("SIMULATION_SEEDS", count.to_string())
+        .env("SIMULATION_NETWORK", network)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -275,6 +284,7 @@ mod tests {
                 seed: 10,
                 seeds,
                 jobs,
+                network: String::new(),
             };
             assert_eq!(shares(&options), expected);
         };

@@ -18,7 +18,7 @@ words! {
 /// One thing that was tried.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
-    /// The kind of thing: `cluster`, `rights`, `metrics`, `sight`, `applications`, `git`, `forge`, `receiver`, `source` or `coverage`.
+    /// The kind of thing: `network`, `placement`, `cluster`, `rights`, `metrics`, `sight`, `applications`, `git`, `forge`, `receiver`, `source` or `coverage`.
     pub area: String,
     /// Its name.
     pub subject: String,

@@ -34,6 +34,7 @@ mod moment;
 mod object;
 mod operation;
 mod path;
+mod placement;
 mod release_changes;
 mod replay;
 mod repository;
@@ -85,11 +86,12 @@ pub use live::{
     ContainerDocument, EventDocument, EventsDocument, LogLine, LogsDocument, ManifestDocument,
     NodeDocument, Ready, TreeDocument, hide_settings, shown_object,
 };
-pub use member::{Contact, MemberDocument, MemberRole, SicknessDocument};
+pub use member::{Contact, MemberDocument, MemberRole, RoundTrip, SicknessDocument};
 pub use moment::for_people;
 pub use object::{ObjectDocument, ObjectsDocument};
 pub use operation::OperationDocument;
 pub use path::{Entrance, FailurePath};
+pub use placement::placement_checks;
 pub use regraft_model::waiting::is_blocked;
 pub use regraft_remedy::account::{class_name, sentence, shortened, utc};
 pub use regraft_remedy::{GitHost, HostProduct};

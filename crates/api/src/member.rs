@@ -1,7 +1,8 @@
 //! The members of a trio.
 
 use regraft_model::ability::AbilityKind;
-use regraft_model::id::MemberId;
+use regraft_model::id::{ClusterName, MemberId};
+use regraft_model::network::Network;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_state::view::View;
@@ -28,7 +29,7 @@ pub struct MemberDocument {
     /// Whether it is heard of, as far as the answering member can tell.
     #[serde(default)]
     pub contact: Contact,
-    /// Since when the leader has not heard of it; only the leader can tell.
+    /// The time since the leader last heard of it.
     pub last_contact_ms: Option<u64>,
     /// What stood against the answering member's last try to reach it, until it answers again.
     #[serde(default)]
@@ -41,6 +42,24 @@ pub struct MemberDocument {
     /// What it cannot do although another member can, the gravest first. Its affected work goes to other members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sicknesses: Vec<SicknessDocument>,
+    /// The Kubernetes cluster that it runs in, if its configuration says so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs_in: Option<ClusterName>,
+    /// Its setting `network`; absent if it has never answered, or runs an earlier version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network: Option<Network>,
+    /// The round trips that it measures to the other members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub round_trips: Vec<RoundTrip>,
+}
+
+/// The shortest round trip to a member within the last ten seconds.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct RoundTrip {
+    /// That member.
+    pub to: MemberId,
+    /// In milliseconds.
+    pub ms: u64,
 }
 
 /// Something that a member cannot do although another member can.
@@ -101,12 +120,12 @@ words! {
     /// Whether a member is heard of.
     #[derive(Default)]
     pub enum Contact {
-        /// The answering member does not lead: it hears nothing of those that follow beside it.
+        /// The answering member has no word of it, as when it runs an earlier version.
         #[default]
         Unknown => "Unknown",
         /// It answers.
         Reachable => "Reachable",
-        /// The leader has had no answer of it for longer than a member goes on without proof.
+        /// It has not answered for three seconds.
         Unreachable => "Unreachable",
     }
 }

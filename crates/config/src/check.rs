@@ -88,6 +88,9 @@ impl Check<'_> {
             );
         }
         self.seats(&schema);
+        if let Some(cluster) = &schema.member.runs_in {
+            self.name("cluster", cluster);
+        }
         self.cluster_id(&schema.cluster);
         let data_dir = self.data_dir(&schema.data_dir);
         let raft = self.listener(schema.listen.raft.as_ref(), RAFT_DEFAULT);
@@ -129,6 +132,8 @@ impl Check<'_> {
         Some(MemberConfig {
             member: MemberId(id),
             rejoin: schema.member.rejoin,
+            runs_in: schema.member.runs_in.map(|it| it.value.as_str().into()),
+            network: schema.network,
             name: schema.member.name.unwrap_or_else(|| format!("member-{id}")),
             cluster: schema.cluster.value,
             data_dir,

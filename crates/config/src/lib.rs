@@ -79,6 +79,10 @@ pub struct MemberConfig {
     pub member: MemberId,
     /// Whether ids are seats, so that a member without data comes back under a new one.
     pub rejoin: bool,
+    /// The Kubernetes cluster that it runs in. regraft need not manage that cluster.
+    pub runs_in: Option<regraft_model::ClusterName>,
+    /// How far the members are from each other.
+    pub network: regraft_model::network::Network,
     /// For people; `member-<id>` when absent.
     pub name: String,
     /// Id of the replicated cluster.

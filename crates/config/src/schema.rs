@@ -25,6 +25,10 @@ pub(super) struct File {
     /// Example: `[]`.
     #[serde(default)]
     pub(super) peers: Vec<Peer>,
+    /// With `regions`, the members tolerate [round trips of up to 300 ms](../run/regions.md), and take longer to replace a lost
+    /// leader. Set the same on all members. Default: `local`. Example: `regions`.
+    #[serde(default)]
+    pub(super) network: regraft_model::network::Network,
     /// Certificates for mutual TLS; required with more than one member.
     /// Example: `{ca: ca.pem, cert: member-1.pem, key: member-1-key.pem}`.
     pub(super) tls: Option<Tls>,
@@ -105,6 +109,9 @@ pub(super) struct Member {
     /// set it on all members. Example: `true`.
     #[serde(default)]
     pub(super) rejoin: bool,
+    /// The Kubernetes cluster that the member [runs in](../run/regions.md#say-where-each-member-runs), by its name in `clusters`.
+    /// The member prefers that cluster's applications. Example: `east`.
+    pub(super) runs_in: Option<Spanned<String>>,
 }
 
 /// Addresses to listen on, as `IP:PORT`.

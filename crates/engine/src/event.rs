@@ -289,6 +289,8 @@ pub struct Role {
     pub silent_ms: BTreeMap<MemberId, u64>,
     /// The last proof that this member's state is that of the majority (a linearizable read).
     pub confirmed: Option<Proof>,
+    /// The Kubernetes cluster that each member runs in, as far as they say.
+    pub places: BTreeMap<MemberId, ClusterName>,
 }
 
 /// Proof that the state up to a log index is the majority's.

@@ -39,6 +39,7 @@ pub mod invariant;
 pub mod inventory;
 pub mod link;
 pub mod measure;
+pub mod network;
 pub mod node;
 pub mod object;
 pub mod observation;

@@ -3,6 +3,8 @@
 use crate::error::Error;
 use crate::machine::Machine;
 use regraft_identity::{TlsPaths, check_cluster_id, check_member_id};
+use regraft_model::ClusterName;
+use regraft_model::network::Network;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -31,6 +33,8 @@ pub struct Config {
     pub peers: BTreeMap<u64, PeerAddress>,
     /// Certificates; only a single member on loopback does without.
     pub tls: Option<TlsPaths>,
+    /// The Kubernetes cluster that it runs in, which it tells the other members.
+    pub runs_in: Option<ClusterName>,
     /// How often and how long.
     pub timings: Timings,
     /// Stamps commands while this member leads.
@@ -53,6 +57,8 @@ pub struct PeerAddress {
 /// How often and how long. The defaults suit members in one region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timings {
+    /// The setting that these times are for.
+    pub network: Network,
     /// Between two heartbeats of the leader.
     pub heartbeat_ms: u64,
     /// A follower stands for election at the earliest after this.
@@ -61,6 +67,14 @@ pub struct Timings {
     pub election_max_ms: u64,
     /// How long a proposal or a read may take before its outcome is called unknown.
     pub request_timeout_ms: u64,
+    /// How long it may take to connect to a member, and to get the answer to a keep-alive.
+    pub connection_timeout_ms: u64,
+    /// How long a follower may take to receive and write entries. Its heartbeats use another connection.
+    pub append_timeout_ms: u64,
+    /// How long a snapshot may take to be sent and installed.
+    pub snapshot_timeout_ms: u64,
+    /// How long another member may take to lead, after the leader has asked it to.
+    pub handover_timeout_ms: u64,
     /// Entries between two snapshots.
     pub snapshot_every_entries: u64,
     /// Entries of a snapshot that stay in the log, for followers that are a little behind.
@@ -70,15 +84,45 @@ pub struct Timings {
     pub log_bytes_max: u64,
 }
 
+impl Timings {
+    /// The times for a network.
+    #[must_use]
+    pub fn of(network: Network) -> Self {
+        match network {
+            Network::Local => Self::default(),
+            // A follower stands for election after the leader's lease of `election_max_ms`, and then its own timeout: 2.6 to 3 s.
+            // At a round trip of 300 ms, TCP needs 1.8 s to deliver a packet that was lost twice.
+            Network::Regions => Self {
+                network,
+                heartbeat_ms: network.heartbeat_ms(),
+                election_min_ms: 1_100,
+                election_max_ms: 1_500,
+                request_timeout_ms: 6_000,
+                connection_timeout_ms: 6_000,
+                // With 1 % loss, such a connection may carry only 60 kB a second.
+                append_timeout_ms: 30_000,
+                snapshot_timeout_ms: 1_800_000,
+                handover_timeout_ms: 3_000,
+                ..Self::default()
+            },
+        }
+    }
+}
+
 impl Default for Timings {
     fn default() -> Self {
         Self {
+            network: Network::Local,
             // No heartbeat waits for a disk, so two that are late are no reason for an election; with 400..600 ms here it took
             // 1.1 s until writes went on behind a killed leader, with these .7 s (docs/develop/torture.md).
-            heartbeat_ms: 100,
+            heartbeat_ms: Network::Local.heartbeat_ms(),
             election_min_ms: 250,
             election_max_ms: 400,
             request_timeout_ms: 3_000,
+            connection_timeout_ms: 2_000,
+            append_timeout_ms: 5_000,
+            snapshot_timeout_ms: 120_000,
+            handover_timeout_ms: 1_000,
             snapshot_every_entries: 100_000,
             // What is written while a state of 1 GiB is sent and installed on a busy machine, half a minute, and since the
             // snapshot that is sent: with 20,000 a member that joined under load was sent one state after the other

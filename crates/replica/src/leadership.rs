@@ -9,8 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
-/// How long another member may take to lead.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a leader looks whether its disk is full; it hands over when it is so twice in a row.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a member whose disk is full keeps what was given back to it: the disks of the others may be full, too.
@@ -22,6 +20,8 @@ pub(crate) struct Leadership {
     pub(crate) me: u64,
     /// Who has answered within this may be asked to lead.
     pub(crate) lately: Duration,
+    /// How long it may then take to lead.
+    pub(crate) timeout: Duration,
 }
 
 /// Gives the lead away while this member can accept nothing for want of room.
@@ -79,7 +79,7 @@ impl Leadership {
         }
         let me = self.me;
         let handed_over = raft
-            .wait(Some(TRANSFER_TIMEOUT))
+            .wait(Some(self.timeout))
             .metrics(
                 |metrics| metrics.current_leader.is_some_and(|leader| leader != me),
                 "another member is the leader",

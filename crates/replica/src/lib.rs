@@ -59,6 +59,7 @@ pub use error::{BackupError, BarrierError, Error, ProposeError};
 pub use local::{COMMAND_BYTES_MAX, Proposed, check_size};
 pub use machine::{Machine, StateMachine};
 pub use members::{MemberChange, MembersError};
+pub use network::ping::Report;
 pub use regraft_identity::{Connection, Peer, Tls, TlsPaths, incoming};
 pub use replica::{Listing, Replica, WeakReplica};
 pub use seat::{SEATS_END, seat_of, take_seat};

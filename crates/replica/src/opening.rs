@@ -23,8 +23,6 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-/// How long a snapshot may take to be sent and installed.
-const SNAPSHOT_TIMEOUT_MS: u64 = 120_000;
 /// Entries in one message to a follower; its bytes are bounded too.
 const MESSAGE_ENTRIES_MAX: u64 = 300;
 /// Waits after a member could not be reached: soon at first, so that a restart is noticed.
@@ -216,7 +214,7 @@ fn engine_config(cluster_id: &str, timings: &Timings) -> Result<openraft::Config
         quorum_loss_probe_interval: Some(2 * timings.election_max_ms),
         // The applied state is not synced: a restarted leader learns from an election what was committed.
         enable_leader_restore: Some(false),
-        install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
+        install_snapshot_timeout: timings.snapshot_timeout_ms,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timings.snapshot_every_entries),
         max_in_snapshot_log_to_keep: timings.keep_entries,
         replication_lag_threshold: timings.snapshot_every_entries.saturating_mul(2),
@@ -253,6 +251,7 @@ mod tests {
             raft_listen: "127.0.0.1:0".parse().unwrap(),
             peers: [(1, peer)].into(),
             tls: None,
+            runs_in: None,
             timings: Timings::default(),
             clock: Arc::new(|| 0),
             machine: Arc::new(crate::StateMachine),

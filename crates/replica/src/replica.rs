@@ -12,6 +12,7 @@ use crate::liveness::{self, Liveness};
 use crate::local::{Local, Proposed, Raft, ReadIndexError, check_size};
 use crate::log::{self, size::LogSize};
 use crate::members::{self, MemberChange, MembersError};
+use crate::network::ping::{self, Report};
 use crate::network::server::{self, RaftService};
 use crate::network::{Peers, Transport};
 use crate::opening::{
@@ -423,6 +424,12 @@ impl Replica {
         self.0.status()
     }
 
+    /// What each member has last reported of itself and of the others. It needs no leader.
+    #[must_use]
+    pub fn reports(&self) -> BTreeMap<u64, Report> {
+        self.0.peers.reports(&self.0.local)
+    }
+
     /// The status whenever role, leader or voters change, and every second.
     #[must_use]
     pub fn watch_status(&self) -> watch::Receiver<Status> {
@@ -519,6 +526,8 @@ impl Inner {
         let service = RaftService::new(Arc::clone(&self.peers), Arc::clone(&self.local), snapshots);
         let serving = server::serve(incoming, service, self.stop.clone());
         self.tasks.spawn_on(serving, &self.home.runtime);
+        let pinging = ping::follow(Arc::clone(&self.peers), self.stop.clone());
+        self.tasks.spawn_on(pinging, &self.home.runtime);
     }
 
     fn status(&self) -> Status {
@@ -558,6 +567,7 @@ impl Inner {
             local: Arc::clone(&self.local),
             me: self.peers.me,
             lately: Duration::from_millis(self.config.timings.election_max_ms),
+            timeout: Duration::from_millis(self.config.timings.handover_timeout_ms),
         }
     }
 

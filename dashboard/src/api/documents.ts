@@ -85,6 +85,7 @@ export type AnyDocument =
   | MetricsSource
   | Mode
   | ModeChange
+  | Network
   | NodeDocument
   | ObjectChange
   | ObjectDiffDocument
@@ -130,6 +131,7 @@ export type AnyDocument =
   | RevisionRow
   | Role
   | RollbackDocument
+  | RoundTrip
   | Rung
   | RunningIn
   | Score
@@ -339,6 +341,7 @@ export type Guard =
   | "Nodes"
   | "Admission"
   | "Deployer";
+export type Network = "local" | "regions";
 export type MemberRole = "leader" | "follower" | "learner" | "unknown" | "none";
 export type Metric =
   | "requests"
@@ -1049,9 +1052,16 @@ export interface MemberDocument {
   fullDisk: string | null;
   id: MemberId;
   lastContactMs: number | null;
+  network?: Network | null;
   role: MemberRole;
+  roundTrips?: RoundTrip[];
+  runsIn?: ClusterName | null;
   sicknesses?: SicknessDocument[];
   trouble: string | null;
+}
+export interface RoundTrip {
+  ms: number;
+  to: MemberId;
 }
 export interface SicknessDocument {
   ability: AbilityKind;

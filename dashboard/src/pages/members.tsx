@@ -10,6 +10,8 @@ const COLUMNS: Column<MemberDocument>[] = [
   { title: "Member", kind: "name", cell: (it) => `${it.id}${it.answering ? " (this one)" : ""}` },
   { title: "Role", cell: (it) => it.role },
   { title: "Contact", cell: (it) => <State word={it.contact} /> },
+  { title: "Runs in", cell: (it) => it.runsIn ?? null },
+  { title: "Round trips", kind: "value", cell: roundTrips },
   { title: "Address", kind: "value", cell: (it) => it.address || null },
   { title: "Log index", kind: "value", cell: (it) => it.applied?.toLocaleString("en") ?? null },
   { title: "Entries behind", kind: "value", cell: (it) => it.behind?.toLocaleString("en") ?? null },
@@ -37,6 +39,10 @@ export function MembersPage() {
   );
 }
 
+function roundTrips({ roundTrips }: MemberDocument): string | null {
+  return roundTrips?.map(({ to, ms }) => `${ms} ms to ${to}`).join(", ") ?? null;
+}
+
 function hasProblem({ fullDisk, sicknesses, trouble, contact }: MemberDocument): boolean {
   return Boolean(fullDisk || sicknesses?.length || trouble) || contact === "Unreachable";
 }
@@ -50,5 +56,5 @@ function message({ fullDisk, sicknesses, trouble, contact }: MemberDocument): st
     const more = others.length > 0 ? ` It has ${count(others.length, "more problem")}.` : "";
     return `It ${gravest.message}; ${gravest.next}.${more}`;
   }
-  return trouble ?? (contact === "Unknown" ? "Only the leader is in contact with every member." : "");
+  return trouble ?? (contact === "Unknown" ? "This member has no word of it." : "");
 }

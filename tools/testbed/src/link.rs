@@ -1,13 +1,16 @@
-//! The network path between one client and a server on this machine. A test breaks it, or lets it hang.
+//! The network path between one client and a server on this machine. A test breaks it, delays it, or lets it hang.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::time::{Duration, Instant};
 
 use crate::error::Error;
 
 /// Bytes that are passed on at once: a TLS record.
 const CHUNK_BYTES: usize = 16 << 10;
+/// Chunks under way in one direction of a connection; then its sender has to wait.
+const CHUNKS_MAX: usize = 256;
 
 /// What a link does with connections, both old and new.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,6 +40,8 @@ struct Shared {
 #[derive(Debug, Default)]
 struct State {
     flow: Flow,
+    /// How long bytes take in each direction.
+    delay: Duration,
     is_dropped: bool,
     /// Both ends of the open connections.
     streams: Vec<Weak<TcpStream>>,
@@ -72,6 +77,11 @@ impl Link {
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port
+    }
+
+    /// Gives all connections this round trip from now on.
+    pub fn set_round_trip(&self, time: Duration) {
+        self.shared.state().delay = time / 2;
     }
 
     /// Changes what it does from now on.
@@ -127,14 +137,25 @@ fn connect(client: TcpStream, to: u16, shared: &Arc<Shared>) -> io::Result<()> {
 }
 
 /// Passes on the bytes of one direction, and then their end.
+#[expect(clippy::disallowed_methods, reason = "a delay is real time")]
 fn pass_on(mut from: &TcpStream, mut to: &TcpStream, shared: &Shared) -> io::Result<()> {
-    let mut chunk = vec![0; CHUNK_BYTES];
-    loop {
-        let length = from.read(&mut chunk).unwrap_or(0);
-        shared.wait_while_hanging();
-        if length == 0 {
-            return to.shutdown(Shutdown::Write);
+    let (under_way, arriving) = mpsc::sync_channel::<(Instant, Vec<u8>)>(CHUNKS_MAX);
+    std::thread::scope(|scope| {
+        scope.spawn(move || {
+            let mut chunk = vec![0; CHUNK_BYTES];
+            while let Ok(length @ 1..) = from.read(&mut chunk) {
+                let due = Instant::now() + shared.state().delay;
+                if under_way.send((due, chunk[..length].to_vec())).is_err() {
+                    return;
+                }
+            }
+        });
+        for (due, chunk) in arriving {
+            std::thread::sleep(due.saturating_duration_since(Instant::now()));
+            shared.wait_while_hanging();
+            to.write_all(&chunk)?;
         }
-        to.write_all(&chunk[..length])?;
-    }
+        shared.wait_while_hanging();
+        to.shutdown(Shutdown::Write)
+    })
 }

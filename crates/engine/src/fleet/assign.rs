@@ -1,4 +1,4 @@
-//! The leader assigns every target to a live member that can work on it, and balances the load.
+//! The leader assigns every target to a live member that can work on it, preferably to one in its cluster, and balances the load.
 
 use super::Sources;
 use super::fitness::Fitness;
@@ -101,7 +101,19 @@ fn grants(
                 && !spared.contains(&target.cluster)
                 && fitness.is_fit_for(to, target)
         };
-        return rebalance(assigned, &load, by_cluster, may_move);
+        let moves = to_own_clusters(&assigned, fitness, &load, may_move);
+        if !moves.is_empty() {
+            return moves;
+        }
+        // A target does not leave its own cluster to even the load.
+        let stays = |target: &TargetKey, to: MemberId| {
+            let owner = state.assignments.get(target).map(|it| it.member);
+            owner.is_some_and(|owner| fitness.runs_beside(owner, target))
+                && !fitness.runs_beside(to, target)
+        };
+        return rebalance(assigned, &load, by_cluster, |target, to| {
+            !stays(target, to) && may_move(target, to)
+        });
     }
     if by_cluster {
         unassigned.sort_by_key(|target| &target.cluster);
@@ -122,6 +134,26 @@ fn grants(
             Some((target.clone(), member))
         });
     grants.collect()
+}
+
+/// Gives targets to a member that runs in their cluster, as when that member has come back.
+fn to_own_clusters(
+    assigned: &[(&TargetKey, MemberId)],
+    fitness: &Fitness<'_>,
+    load: &Load,
+    may_move: impl Fn(&TargetKey, MemberId) -> bool,
+) -> Vec<(TargetKey, MemberId)> {
+    let away = assigned
+        .iter()
+        .filter(|(target, member)| !fitness.runs_beside(*member, target));
+    let moves = away.filter_map(|(target, _)| {
+        let near = load
+            .iter()
+            .filter(|(to, _)| fitness.runs_beside(**to, target) && may_move(target, **to));
+        let (to, _) = near.min_by_key(|(_, count)| **count)?;
+        Some(((*target).clone(), *to))
+    });
+    moves.take(MAX_MOVES).collect()
 }
 
 /// Moves half the difference from the busiest member to the idlest one that can take any of it. The next resync goes on from there.

@@ -48,9 +48,21 @@ impl<'a> Fitness<'a> {
         !self.sick.is_empty()
     }
 
-    /// The live members that are best suited to a target.
+    /// The live members that are best suited to a target. Among equally fit ones, those in its cluster go first.
     pub(super) fn fittest_for(&self, target: &TargetKey) -> Vec<MemberId> {
-        self.fittest(&self.needs_of_target(target))
+        let mut fittest = self.fittest(&self.needs_of_target(target));
+        if fittest
+            .iter()
+            .any(|member| self.runs_beside(*member, target))
+        {
+            fittest.retain(|member| self.runs_beside(*member, target));
+        }
+        fittest
+    }
+
+    /// Whether a member runs in a target's cluster.
+    pub(super) fn runs_beside(&self, member: MemberId, target: &TargetKey) -> bool {
+        self.state.role.places.get(&member) == Some(&target.cluster)
     }
 
     /// Whether nothing speaks against giving a target to a member.

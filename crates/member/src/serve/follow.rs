@@ -15,6 +15,8 @@ use std::time::Duration;
 const TICK_PERIOD: Duration = Duration::from_millis(250);
 /// Period of proving that our state is the majority's: a third of what the engine takes for fresh.
 const CONFIRM_PERIOD: Duration = Duration::from_secs(1);
+/// Period of comparing the round trips with the setting `network`.
+const ROUND_TRIPS_PERIOD: Duration = Duration::from_secs(5);
 /// Pause before the state is listed again after it could not be read.
 const LIST_AGAIN_PERIOD: Duration = Duration::from_millis(500);
 
@@ -125,7 +127,13 @@ pub(super) async fn role(member: Arc<Member>) {
             tracing::info!(leader, term = current.term, "the members elected a leader");
         }
         stalls.follow(&current, clock::instant());
-        let role = role_of(&current, &stalls, *member.confirmed.borrow());
+        let reports = member.replica.reports().into_iter();
+        let role = Role {
+            places: reports
+                .filter_map(|(id, it)| Some((MemberId(id), it.runs_in?)))
+                .collect(),
+            ..role_of(&current, &stalls, *member.confirmed.borrow())
+        };
         member.engine.tell(Event::Role(role)).await;
         tokio::select! {
             changed = status.changed() => {
@@ -135,6 +143,29 @@ pub(super) async fn role(member: Arc<Member>) {
             }
             _ = confirmed.changed() => {}
         }
+    }
+}
+
+/// Warns once when the round trips become too long for the setting `network`.
+pub(super) async fn round_trips(member: Arc<Member>) {
+    let mut period = clock::ticker(ROUND_TRIPS_PERIOD);
+    let (network, mut logged) = (member.config.network, None);
+    loop {
+        period.tick().await;
+        let own = member.replica.reports().remove(&member.config.member.0);
+        let round_trips = own.into_iter().flat_map(|report| report.round_trips_ms);
+        let Some((peer, round_trip_ms)) = round_trips.max_by_key(|(_, ms)| *ms) else {
+            continue;
+        };
+        let advice = network.advice(round_trip_ms);
+        if let Some(advice) = advice.filter(|advice| logged != Some(*advice)) {
+            tracing::warn!(
+                peer,
+                round_trip_ms,
+                "the round trip to another member is too long for `network: {network}`; {advice}"
+            );
+        }
+        logged = advice;
     }
 }
 
@@ -174,5 +205,6 @@ fn role_of(status: &Status, stalls: &Stalls, confirmed: Option<Proof>) -> Role {
             false => Default::default(),
         },
         confirmed,
+        ..Role::default()
     }
 }

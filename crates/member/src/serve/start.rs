@@ -205,6 +205,7 @@ fn begin(
     follow_until(&tasks, stop, follow::changes(Arc::clone(member)));
     follow_until(&tasks, stop, follow::confirmations(Arc::clone(member)));
     follow_until(&tasks, stop, follow::role(Arc::clone(member)));
+    follow_until(&tasks, stop, follow::round_trips(Arc::clone(member)));
     follow_until(&tasks, stop, follow::ticks(Arc::clone(member)));
     follow_until(&tasks, stop, certificates::follow(Arc::clone(member)));
     if let Some(mut signer) = signer {

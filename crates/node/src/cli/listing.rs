@@ -346,7 +346,23 @@ pub(super) fn members(rows: Vec<MemberDocument>, look: Look) -> String {
     format!("{table}{troubles}")
 }
 
+/// Round trips up to this long are those of one site, and not worth a column.
+const NEAR_MS: u64 = 10;
+
+/// As `2=80ms,3=150ms`. It has no spaces, because scripts count columns.
+fn round_trips(all: &[regraft_api::RoundTrip]) -> String {
+    let cells = Vec::from_iter(all.iter().map(|it| format!("{}={}ms", it.to, it.ms)));
+    if cells.is_empty() {
+        dash()
+    } else {
+        cells.join(",")
+    }
+}
+
 fn members_table(rows: Vec<MemberDocument>, look: Look) -> String {
+    let is_spread = rows
+        .iter()
+        .any(|row| row.runs_in.is_some() || row.round_trips.iter().any(|it| it.ms > NEAR_MS));
     table_where(
         look.width,
         [
@@ -358,10 +374,21 @@ fn members_table(rows: Vec<MemberDocument>, look: Look) -> String {
             "LOG INDEX",
             "BEHIND",
             "LAST CONTACT",
+            "RUNS IN",
+            "ROUND TRIPS",
         ],
         Shown {
+            hidden: if is_spread {
+                &[]
+            } else {
+                &["RUNS IN", "ROUND TRIPS"]
+            },
             not_in_terminal: &["ADMIN"],
-            give_way: &["BEHIND", "LOG INDEX"],
+            give_way: if is_spread {
+                &["BEHIND", "LOG INDEX", "LAST CONTACT", "ADDRESS"]
+            } else {
+                &["BEHIND", "LOG INDEX"]
+            },
             ..Shown::default()
         },
         rows.into_iter().map(|row| {
@@ -374,6 +401,9 @@ fn members_table(rows: Vec<MemberDocument>, look: Look) -> String {
                 row.applied.map_or_else(dash, |index| index.to_string()),
                 row.behind.map_or_else(dash, |behind| behind.to_string()),
                 last_contact(row.contact, row.last_contact_ms),
+                row.runs_in
+                    .map_or_else(dash, |cluster| one_line(cluster.as_str())),
+                round_trips(&row.round_trips),
             ]
         }),
     )

@@ -15,8 +15,8 @@ use tonic::Code;
 
 /// How often a new member is tried for its vote.
 const AGAIN_PERIOD: Duration = Duration::from_millis(500);
-/// A follower that has missed heartbeats for so long is not asked to lead.
-const SILENT_MS: u64 = 400;
+/// A follower that has missed so many heartbeats is not asked to lead.
+const MISSED_HEARTBEATS: u64 = 4;
 const TIMEOUT_DEFAULT: &str = "10m";
 
 #[derive(Subcommand)]
@@ -84,12 +84,14 @@ pub(super) async fn run(mut client: Client, command: &Members) -> Result<(), Fai
 /// The follower that lacks least, if the answering member leads.
 fn successor(members: &[MemberDocument]) -> Result<u64, &'static str> {
     let leads = |it: &MemberDocument| it.answering && it.role == MemberRole::Leader;
-    if !members.iter().any(leads) {
-        return Err("this member is not the leader");
-    }
+    let leader = members
+        .iter()
+        .find(|it| leads(it))
+        .ok_or("this member is not the leader")?;
+    let silent_ms = MISSED_HEARTBEATS * leader.network.unwrap_or_default().heartbeat_ms();
     let followers = members.iter().filter(|it| it.role == MemberRole::Follower);
     // A member that stopped a moment ago still counts as a follower.
-    let is_silent = |it: &MemberDocument| it.last_contact_ms.is_none_or(|ms| ms > SILENT_MS);
+    let is_silent = |it: &MemberDocument| it.last_contact_ms.is_none_or(|ms| ms > silent_ms);
     let answering = followers.filter(|it| !is_silent(it));
     let best = answering.min_by_key(|it| it.behind.unwrap_or(u64::MAX));
     best.map(|it| it.id.0)

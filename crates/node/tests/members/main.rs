@@ -19,6 +19,7 @@ mod lock;
 mod oversized;
 mod received;
 mod refusals;
+mod regions;
 mod rejoin;
 mod released;
 mod replace;

@@ -28,9 +28,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::{Code, Status};
 
-/// How long a follower may take to write entries: its disk may be slow, its election timer is fed by
-/// heartbeats on another connection.
-const LOG_APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a new member may take to say who it is.
 const INTRODUCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the leader may take to change the members: longer than it does itself.
@@ -90,7 +87,7 @@ impl RaftNetworkV2<Types> for PeerClient {
         let timeout = if rpc.entries.is_empty() {
             option.hard_ttl()
         } else {
-            LOG_APPEND_TIMEOUT
+            self.peers.append_timeout()
         };
         let request = wire::AppendRequest {
             caller: Some(self.peers.caller(self.target)),
@@ -121,7 +118,8 @@ impl RaftNetworkV2<Types> for PeerClient {
                 .client(self.target, Some(&self.address), self.lane)
                 .map_err(|status| failed(self.target, &status))?;
             let peers = Arc::clone(&self.peers);
-            super::stream::append(peers, self.target, client, input, LOG_APPEND_TIMEOUT).await
+            let timeout = peers.append_timeout();
+            super::stream::append(peers, self.target, client, input, timeout).await
         }
         .boxed()
     }

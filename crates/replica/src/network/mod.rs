@@ -12,10 +12,11 @@
 //! - Errors: a refusal says what was expected and what was got.
 
 pub(crate) mod client;
+pub(crate) mod ping;
 pub(crate) mod server;
 pub(crate) mod stream;
 
-use crate::config::Config;
+use crate::config::{Config, Timings};
 use crate::error::{and_causes, with_causes};
 use crate::line::OwnDisk;
 use crate::log::KnownDisks;
@@ -37,11 +38,8 @@ use tonic::transport::{Channel, Endpoint};
 
 /// Largest message: a read for replication (1 MiB) and one largest command, with room.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 8 << 20;
-/// How long connecting, with its handshake, may take.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// A connection without an answer to a ping within `PING_TIMEOUT` is given up.
-pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(2);
-pub(crate) const PING_TIMEOUT: Duration = Duration::from_secs(2);
+/// HTTP/2 checks an idle connection this often.
+pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 /// HTTP/2 windows: enough for snapshots on a connection of some milliseconds.
 pub(crate) const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 pub(crate) const CONNECTION_WINDOW_BYTES: u32 = 2 << 20;
@@ -80,6 +78,8 @@ pub(crate) struct Peers {
     pub(crate) me: u64,
     pub(crate) cluster_id: String,
     pub(crate) ids: Ids,
+    pub(crate) timings: Timings,
+    pub(crate) pings: ping::Pings,
     own: OwnDisk,
     transport: Option<Transport>,
     runtime: Handle,
@@ -112,6 +112,8 @@ impl Peers {
             me: config.node_id,
             cluster_id: config.cluster_id.clone(),
             ids,
+            timings: config.timings.clone(),
+            pings: ping::Pings::new(config.runs_in.clone()),
             own,
             transport,
             runtime,
@@ -126,6 +128,14 @@ impl Peers {
             troubles: Mutex::default(),
             last_refusal: Mutex::default(),
         }
+    }
+
+    pub(crate) fn connection_timeout(&self) -> Duration {
+        Duration::from_millis(self.timings.connection_timeout_ms)
+    }
+
+    fn append_timeout(&self) -> Duration {
+        Duration::from_millis(self.timings.append_timeout_ms)
     }
 
     /// This member's disk.
@@ -283,9 +293,9 @@ impl Peers {
                     "the address {address:?} of member {target} cannot be used: {error}"
                 ))
             })?
-            .connect_timeout(CONNECT_TIMEOUT)
-            .http2_keep_alive_interval(PING_INTERVAL)
-            .keep_alive_timeout(PING_TIMEOUT)
+            .connect_timeout(self.connection_timeout())
+            .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+            .keep_alive_timeout(self.connection_timeout())
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);

@@ -1,7 +1,7 @@
 //! Answers other members.
 
 use super::{
-    CONNECTION_WINDOW_BYTES, DISK, FORMAT, MESSAGE_BYTES_MAX, PING_INTERVAL, PING_TIMEOUT, Peers,
+    CONNECTION_WINDOW_BYTES, DISK, FORMAT, KEEP_ALIVE_INTERVAL, MESSAGE_BYTES_MAX, Peers,
     STREAM_WINDOW_BYTES,
 };
 use crate::error::ProposeError;
@@ -67,12 +67,13 @@ where
             running: Some((Arc::clone(&service.local), Arc::clone(&service.peers))),
         })
     });
+    let timeout = service.peers.connection_timeout();
     let service = RaftServer::new(service)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let serving = tonic::transport::Server::builder()
-        .http2_keepalive_interval(Some(PING_INTERVAL))
-        .http2_keepalive_timeout(Some(PING_TIMEOUT))
+        .http2_keepalive_interval(Some(KEEP_ALIVE_INTERVAL))
+        .http2_keepalive_timeout(Some(timeout))
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
@@ -391,6 +392,17 @@ impl RaftRpc for RaftService {
             format: self.peers.format,
             voters: self.local.raft.voter_ids().collect(),
         }))
+    }
+
+    async fn ping(
+        &self,
+        request: Request<wire::PingRequest>,
+    ) -> Result<Response<wire::PingResponse>, Status> {
+        let caller = required(request.get_ref().caller.as_ref(), "caller")?;
+        match self.peers.refusal(request.extensions().get(), caller) {
+            Some(reason) => Err(Status::permission_denied(reason)),
+            None => Ok(Response::new(self.peers.own_report(&self.local).into())),
+        }
     }
 
     async fn change_members(

@@ -53,7 +53,7 @@ impl Faults {
         let delay_ms = DELAY_MS[draw(&mut world.dice, DELAY_MS.len())];
         world.network.set_delay(delay_ms);
         Self {
-            every_ms: EVERY_MS[draw(&mut world.dice, EVERY_MS.len())],
+            every_ms: world.slowness * EVERY_MS[draw(&mut world.dice, EVERY_MS.len())],
             delay_ms,
             due: BTreeMap::new(),
             next: 0,
@@ -395,7 +395,8 @@ impl Faults {
 
     fn plan(&mut self, later_ms: u64, turn: Turn, world: &World) {
         self.next += 1;
-        self.due.insert((world.now_ms + later_ms, self.next), turn);
+        self.due
+            .insert((world.now_ms + world.slowness * later_ms, self.next), turn);
     }
 
     fn count(&mut self, what: &'static str, world: &mut World) {

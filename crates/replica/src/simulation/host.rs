@@ -297,6 +297,7 @@ impl Host {
             raft_listen: ([127, 0, 0, 1], 1).into(),
             peers: self.peers.iter().map(peer).collect::<BTreeMap<_, _>>(),
             tls: None,
+            runs_in: None,
             timings: self.timings.clone(),
             clock: Arc::new(move || wall.load(Ordering::Relaxed) + offset.load(Ordering::Relaxed)),
             machine: Arc::new(Recorder::new(self.id, self.ledger.clone())),

@@ -49,6 +49,7 @@ pub(crate) use pipe::Pipes;
 pub(crate) use runtime::{Runtime, is_here};
 
 use crate::planted::{self, Bug};
+use regraft_model::network::Network;
 use std::path::Path;
 use world::Outcome;
 
@@ -57,6 +58,11 @@ const MEMORY_FOLDER: &str = "/dev/shm";
 
 /// Runs a seed, with a bug or as it is.
 fn run(seed: u64, bug: Option<Bug>) -> Outcome {
+    run_in(Network::Local, seed, bug)
+}
+
+/// The same with members in one region, or in three.
+fn run_in(network: Network, seed: u64, bug: Option<Bug>) -> Outcome {
     let parent = match Path::new(MEMORY_FOLDER) {
         memory if memory.is_dir() => memory.to_owned(),
         _ => std::env::temp_dir(),
@@ -65,7 +71,7 @@ fn run(seed: u64, bug: Option<Bug>) -> Outcome {
         .prefix("regraft-simulation-")
         .tempdir_in(parent)
         .unwrap();
-    simulate(seed, bug, || world::run(seed, root.path()))
+    simulate(seed, bug, || world::run(seed, root.path(), network))
 }
 
 /// Runs `work` where neither real time nor real chance reaches it.

@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use regraft_identity::{Identity, Peer};
+use regraft_model::network::Network as Distance;
 use regraft_wal::testing::Dice;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -20,6 +21,12 @@ use tonic::transport::server::Connected;
 const CONNECT_AGAIN_MS: u64 = 200;
 /// When a link is whole again, what waited is sent again within this, milliseconds.
 const RESEND_MS: u64 = 200;
+/// The round trips between three regions, each by the region that it does not touch.
+const ROUND_TRIPS_MS: [u64; 3] = [150, 230, 80];
+/// Between regions, a delay varies by this much in both directions.
+const JITTER_PERCENT: u64 = 20;
+/// Ends of links from this id on are clients, which are near to the member that they ask.
+pub(super) const CLIENT_LINK: u64 = 1_000;
 
 /// Everything that is under way. Clones are the same network.
 #[derive(Clone)]
@@ -50,6 +57,7 @@ struct Wires {
     /// Of each pair of ends: in which order tasks write is chance, and must change nothing.
     dice: BTreeMap<(u64, u64), Dice>,
     delay_ms_max: u64,
+    distance: Distance,
     /// From whom to whom nothing gets.
     cut: BTreeSet<(u64, u64)>,
     doors: BTreeMap<u64, Door>,
@@ -72,6 +80,8 @@ struct Way {
     unread: bool,
     waker: Option<Waker>,
     stalled_until_ms: u64,
+    /// What the distance adds to the delay.
+    round_trip_ms: u64,
     dice: Dice,
 }
 
@@ -93,13 +103,14 @@ enum Connecting {
 }
 
 impl Network {
-    pub(super) fn new(cluster_id: &str, seed: u64) -> Self {
+    pub(super) fn new(cluster_id: &str, seed: u64, distance: Distance) -> Self {
         Self(Arc::new(Mutex::new(Wires {
             cluster_id: cluster_id.to_owned(),
             now_ms: 0,
             seed,
             dice: BTreeMap::new(),
             delay_ms_max: 1,
+            distance,
             cut: BTreeSet::new(),
             doors: BTreeMap::new(),
             dark: BTreeSet::new(),
@@ -140,8 +151,8 @@ impl Network {
     /// How long something sent now takes, milliseconds.
     pub(super) fn draw_delay(&self, from: u64, to: u64) -> u64 {
         let mut wires = self.lock();
-        let most_ms = wires.delay_ms_max;
-        delay(wires.dice_of(from, to), most_ms)
+        let (most_ms, round_trip_ms) = (wires.delay_ms_max, wires.round_trip_ms(from, to));
+        delay(wires.dice_of(from, to), most_ms, round_trip_ms)
     }
 
     pub(super) fn cut(&self, from: u64, to: u64) {
@@ -198,7 +209,7 @@ impl Network {
         }
         for back in refused {
             if let Some(way) = wires.ways.get_mut(&back) {
-                let due = now_ms + delay(&mut way.dice, most_ms);
+                let due = now_ms + delay(&mut way.dice, most_ms, way.round_trip_ms);
                 way.under_way.push_back((due, Part::End(Ended::Reset)));
             }
         }
@@ -228,6 +239,15 @@ impl Pipes {
 }
 
 impl Wires {
+    /// Members take the three regions in turn.
+    fn round_trip_ms(&self, from: u64, to: u64) -> u64 {
+        let (one, other) = (from % 3, to % 3);
+        if self.distance == Distance::Local || one == other || from.max(to) >= CLIENT_LINK {
+            return 0;
+        }
+        ROUND_TRIPS_MS[usize::try_from(3 - one - other).unwrap()]
+    }
+
     fn dice_of(&mut self, from: u64, to: u64) -> &mut Dice {
         let seed = self.seed;
         self.dice
@@ -258,8 +278,11 @@ impl Wires {
         let _ = door.send(Ok(end(from, there, back)));
         self.next += 2;
         let seeds = (self.dice_of(from, to).any(), self.dice_of(to, from).any());
-        self.ways.insert(there, Way::new(from, to, back, seeds.0));
-        self.ways.insert(back, Way::new(to, from, there, seeds.1));
+        let round_trip_ms = self.round_trip_ms(from, to);
+        self.ways
+            .insert(there, Way::new(from, to, back, seeds.0, round_trip_ms));
+        self.ways
+            .insert(back, Way::new(to, from, there, seeds.1, round_trip_ms));
         Connecting::Connected(ours)
     }
 
@@ -271,7 +294,7 @@ impl Wires {
 }
 
 impl Way {
-    fn new(from: u64, to: u64, back: u64, seed: u64) -> Self {
+    fn new(from: u64, to: u64, back: u64, seed: u64, round_trip_ms: u64) -> Self {
         Self {
             from,
             to,
@@ -282,6 +305,7 @@ impl Way {
             unread: false,
             waker: None,
             stalled_until_ms: 0,
+            round_trip_ms,
             dice: Dice::new(seed),
         }
     }
@@ -354,7 +378,7 @@ impl AsyncWrite for PipeEnd {
         if way.ended.is_some() {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
-        let due = now_ms + delay(&mut way.dice, most_ms);
+        let due = now_ms + delay(&mut way.dice, most_ms, way.round_trip_ms);
         let due = way.under_way.back().map_or(due, |(last, _)| due.max(*last));
         let part = Part::Bytes(Bytes::copy_from_slice(bytes));
         way.under_way.push_back((due, part));
@@ -378,7 +402,7 @@ impl PipeEnd {
         if let Some(way) = wires.ways.get_mut(&self.write)
             && !matches!(way.under_way.back(), Some((_, Part::End(_))))
         {
-            let due = now_ms + delay(&mut way.dice, most_ms);
+            let due = now_ms + delay(&mut way.dice, most_ms, way.round_trip_ms);
             let due = way.under_way.back().map_or(due, |(last, _)| due.max(*last));
             way.under_way.push_back((due, Part::End(Ended::Closed)));
         }
@@ -405,10 +429,22 @@ impl Drop for PipeEnd {
 }
 
 /// How long something takes that is sent now, milliseconds.
-fn delay(dice: &mut Dice, most_ms: u64) -> u64 {
-    match dice.percent(2) {
+fn delay(dice: &mut Dice, most_ms: u64, round_trip_ms: u64) -> u64 {
+    let near_ms = match dice.percent(2) {
         // Now and then a packet is lost, and sent again.
         true => 1 + dice.below(most_ms * 4 + 20),
         false => 1 + dice.below(most_ms),
+    };
+    if round_trip_ms == 0 {
+        return near_ms;
     }
+    let percent = 100 - JITTER_PERCENT + dice.below(2 * JITTER_PERCENT + 1);
+    let mut far_ms = round_trip_ms * percent / 200;
+    // One packet in a hundred is lost. TCP doubles its timeout each time that it sends the packet again.
+    let mut timeout_ms = round_trip_ms + RESEND_MS;
+    while dice.percent(1) {
+        far_ms += timeout_ms;
+        timeout_ms *= 2;
+    }
+    near_ms + far_ms
 }

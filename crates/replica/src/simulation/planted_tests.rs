@@ -19,7 +19,7 @@ fn check_is_found(bug: Bug, known_seed: u64, expected: &str) {
 
 #[test]
 fn a_commit_without_a_quorum_is_found() {
-    check_is_found(Bug::LostAnswerIsYes, 41, "is another on");
+    check_is_found(Bug::LostAnswerIsYes, 173, "is another on");
 }
 
 #[test]

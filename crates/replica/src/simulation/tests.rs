@@ -59,7 +59,7 @@ impl Sum {
 }
 
 /// `cargo xtask sim replica` shows what is between the first and the last of these lines.
-fn print_broken(outcome: &Outcome) {
+fn print_broken(outcome: &Outcome, network: Network) {
     println!("broken: seed {}", outcome.seed);
     let shown = outcome.trace.len().saturating_sub(TRACE_LINES);
     for line in outcome.trace.iter().skip(shown) {
@@ -68,17 +68,20 @@ fn print_broken(outcome: &Outcome) {
     for violation in &outcome.violations {
         println!("{violation}");
     }
-    println!("again: cargo xtask sim replica --seed {}", outcome.seed);
+    println!(
+        "again: cargo xtask sim replica --network {network} --seed {}",
+        outcome.seed
+    );
 }
 
 /// Runs seeds, and prints the broken ones.
-fn check(first: u64, count: u64) {
+fn check(network: Network, first: u64, count: u64) {
     let mut sum = Sum::default();
     for seed in first..first + count {
-        let outcome = run(seed, None);
+        let outcome = run_in(network, seed, None);
         sum.add(&outcome);
         if !outcome.violations.is_empty() {
-            print_broken(&outcome);
+            print_broken(&outcome, network);
         }
         if sum.broken.len() == BROKEN_MAX {
             break;
@@ -91,17 +94,27 @@ fn check(first: u64, count: u64) {
     assert!(sum.broken.is_empty(), "broken seeds: {:?}", sum.broken);
 }
 
-/// `cargo xtask sim replica` says from which seed on, and how many, by SIMULATION_SEED and SIMULATION_SEEDS.
+/// `cargo xtask sim replica` says from which seed on, and how many, by SIMULATION_SEED and SIMULATION_SEEDS. SIMULATION_NETWORK
+/// says where the members are.
 #[test]
 fn members_keep_their_promises_whatever_happens() {
     let number = |name: &str, or: u64| match std::env::var(name) {
         Ok(text) => text.parse().unwrap(),
         Err(_) => or,
     };
+    let network = std::env::var("SIMULATION_NETWORK");
     check(
+        network.map_or(Network::Local, |word| {
+            serde_json::from_value(word.into()).unwrap()
+        }),
         number("SIMULATION_SEED", 1),
         number("SIMULATION_SEEDS", SEEDS),
     );
+}
+
+#[test]
+fn members_in_three_regions_keep_their_promises() {
+    check(Network::Regions, 1, 3);
 }
 
 #[test]

@@ -5,11 +5,12 @@ use super::faults::Faults;
 use super::host::{CLUSTER, EPOCH_MS, Host, Life, Setting};
 use super::observer::{Ledger, hash_on};
 use super::operator::Operator;
-use super::pipe::Network;
+use super::pipe::{CLIENT_LINK, Network};
 use super::requests::{Ask, Told};
 use crate::config::Timings;
 use crate::members::MemberChange;
 use regraft_history::History;
+use regraft_model::network::Network as Distance;
 use regraft_wal::testing::Dice;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,8 +28,8 @@ const REST_MS: u64 = 90_000;
 const LOOK_MS: u64 = 1_000;
 /// A letter to a member that does not run, or over a cut link, is lost this many times in a hundred; else it is late.
 const LOST_PERCENT: u64 = 30;
-/// Ids of clients as ends of links.
-const CLIENT_LINK: u64 = 1_000;
+/// Between regions, an election takes this many times as long, and so must a fault that is to cause one.
+const SLOWER_BETWEEN_REGIONS: u64 = 4;
 
 /// What came of a run.
 #[derive(Clone, Debug)]
@@ -65,6 +66,8 @@ enum Letter {
 
 pub(super) struct World {
     pub(super) now_ms: u64,
+    /// The factor for the times of faults.
+    pub(super) slowness: u64,
     pub(super) dice: Dice,
     pub(super) network: Network,
     pub(super) hosts: Vec<Host>,
@@ -90,8 +93,8 @@ pub(super) struct World {
 }
 
 /// Runs a seed in `root`, a folder of its own.
-pub(super) fn run(seed: u64, root: &Path) -> Outcome {
-    let mut world = World::new(seed, root);
+pub(super) fn run(seed: u64, root: &Path, distance: Distance) -> Outcome {
+    let mut world = World::new(seed, root, distance);
     let mut clients: Vec<Client> = (0..world.clients)
         .map(|number| Client::new(number as u64 + 1, &mut world.dice))
         .collect();
@@ -100,7 +103,8 @@ pub(super) fn run(seed: u64, root: &Path) -> Outcome {
     for host in &mut world.hosts {
         host.start();
     }
-    let trouble_until = TROUBLE_MS.0 + world.dice.below(TROUBLE_MS.1 - TROUBLE_MS.0);
+    let trouble_until =
+        world.slowness * (TROUBLE_MS.0 + world.dice.below(TROUBLE_MS.1 - TROUBLE_MS.0));
     let mut look_at = LOOK_MS;
     while world.now_ms < trouble_until && world.ledger.book().violations.is_empty() {
         faults.act(&mut world);
@@ -115,7 +119,7 @@ pub(super) fn run(seed: u64, root: &Path) -> Outcome {
     }
     faults.heal(&mut world);
     operator.wind_up();
-    let rest_by = world.now_ms + REST_MS;
+    let rest_by = world.now_ms + world.slowness * REST_MS;
     while world.ledger.book().violations.is_empty() {
         faults.restart(&mut world);
         operator.act(&mut world);
@@ -133,7 +137,7 @@ pub(super) fn run(seed: u64, root: &Path) -> Outcome {
 }
 
 impl World {
-    fn new(seed: u64, root: &Path) -> Self {
+    fn new(seed: u64, root: &Path, distance: Distance) -> Self {
         let mut dice = Dice::new(seed);
         let size = match dice.below(10) {
             0..7 => 3,
@@ -141,7 +145,7 @@ impl World {
             _ => 4,
         };
         let members: Vec<u64> = (1..=size).collect();
-        let network = Network::new(CLUSTER, dice.any());
+        let network = Network::new(CLUSTER, dice.any(), distance);
         let ledger = Ledger::default();
         let wall_ms = Arc::new(AtomicI64::new(EPOCH_MS));
         let setting = Setting {
@@ -151,7 +155,7 @@ impl World {
                 keep_entries: [0, 5, 30][draw(&mut dice, 3)],
                 // 0: as few segments as there may be.
                 log_bytes_max: [0, 512 << 20][draw(&mut dice, 2)],
-                ..Timings::default()
+                ..Timings::of(distance)
             },
             network: network.clone(),
             ledger: ledger.clone(),
@@ -163,6 +167,10 @@ impl World {
             .collect();
         Self {
             now_ms: 0,
+            slowness: match distance {
+                Distance::Local => 1,
+                Distance::Regions => SLOWER_BETWEEN_REGIONS,
+            },
             clients: 3 + draw(&mut dice, 4),
             dice,
             network,

@@ -121,6 +121,7 @@ impl Fleet {
                 })
                 .collect(),
             tls: Some(self.tls(node_id)),
+            runs_in: None,
             timings: self.timings.clone(),
             clock: Arc::new(move || clock_ms.load(Ordering::Relaxed)),
             machine: Arc::clone(&self.machine),

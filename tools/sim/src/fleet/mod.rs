@@ -188,6 +188,7 @@ impl Fleet {
             leader: Some(MEMBERS[0]),
             silent_ms: MEMBERS.map(|id| (id, 0)).into(),
             members: MEMBERS.into(),
+            places: Default::default(),
             confirmed: Some(Proof {
                 at: self.now,
                 index: self.log.index,

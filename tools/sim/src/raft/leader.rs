@@ -81,6 +81,7 @@ impl World {
             members: (0..self.members.len()).map(id).collect(),
             silent_ms,
             confirmed: self.members[member].confirmed,
+            ..Role::default()
         }
     }
 

@@ -106,6 +106,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         raft_listen: options.raft,
         peers,
         tls: Some(tls),
+        runs_in: None,
         timings,
         clock,
         machine: Arc::new(StateMachine),

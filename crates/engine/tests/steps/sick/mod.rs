@@ -59,6 +59,32 @@ fn reports(world: &World) -> usize {
 }
 
 #[test]
+fn a_target_goes_to_the_member_in_its_cluster_whenever_that_one_lives() {
+    let mut world = working();
+    world.places = vec![(ME, "us"), (PEERS[0], "ap"), (PEERS[1], "eu")];
+    world.wait(30);
+    assert_eq!(holder(&world), PEERS[1]);
+    world.unheard = Some(PEERS[1]);
+    world.wait(30);
+    assert_ne!(holder(&world), PEERS[1]);
+    world.unheard = None;
+    world.wait(30);
+    assert_eq!(holder(&world), PEERS[1]);
+}
+
+#[test]
+fn a_target_leaves_a_sick_member_in_its_cluster_and_stays_away() {
+    let (mut world, mut outside) = (working(), Outside::lacking(cluster()));
+    world.places = vec![(ME, "eu")];
+    lose_cluster(&mut world);
+    outside.pass(&mut world, 20);
+    let assigned = world.view().assignments.clone();
+    assert_ne!(holder(&world), ME);
+    outside.pass(&mut world, 60);
+    assert_eq!(world.view().assignments, assigned);
+}
+
+#[test]
 fn well_members_probe_nothing_and_report_nothing() {
     let (mut world, mut outside) = (working(), Outside::default());
     outside.pass(&mut world, 200);
@@ -222,8 +248,7 @@ fn a_member_whose_configuration_lacks_the_repository_of_its_target_probes_it() {
     effects.extend(world.send(Event::Role(Role {
         leader: Some(PEERS[0]),
         members: vec![ME, PEERS[0], PEERS[1]],
-        silent_ms: Default::default(),
-        confirmed: None,
+        ..Role::default()
     })));
     effects.extend(world.advance_unconfirmed(1000));
     let is_probe = |it: &Effect| matches!(it, Effect::Probe(probe) if probe.ability() == fetch());
@@ -236,8 +261,7 @@ fn a_follower_probes_a_repository_that_it_has_no_reason_to_fetch() {
     world.send(Event::Role(Role {
         leader: Some(PEERS[0]),
         members: vec![ME, PEERS[0], PEERS[1]],
-        silent_ms: Default::default(),
-        confirmed: None,
+        ..Role::default()
     }));
     let mut probes_after = |millis| {
         let probe = Probe::Fetch(REPOSITORY.into());

@@ -57,6 +57,11 @@ impl World {
             leader: Some(MemberId(1)),
             silent_ms: heard.map(|member| (*member, 0)).collect(),
             members,
+            places: self
+                .places
+                .iter()
+                .map(|(id, cluster)| (*id, (*cluster).into()))
+                .collect(),
             confirmed: Some(Proof {
                 at: Timestamp(self.now),
                 index: self.state.index + entries,

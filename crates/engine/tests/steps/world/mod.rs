@@ -99,6 +99,8 @@ pub(crate) struct World {
     pub(crate) members: u64,
     /// A member that the leader has no contact with. A new leader knows no time of silence for it.
     pub(crate) unheard: Option<MemberId>,
+    /// The clusters that members run in.
+    pub(crate) places: Vec<(MemberId, &'static str)>,
     /// The configuration that the next commit of [`Self::start`], [`Self::move_on`] or a scenario gets.
     pub(crate) configuration: String,
     /// The subject and the message of each page so far.
@@ -123,6 +125,7 @@ impl World {
             now: 1_700_000_000_000,
             members: 3,
             unheard: None,
+            places: Vec::new(),
             configuration: CONFIGURATION.to_owned(),
             pages: Vec::new(),
             branch_template: BranchTemplate::default(),

@@ -19,8 +19,7 @@ use std::time::Duration;
 
 /// Most audit entries in one answer.
 const AUDIT_ENTRIES_MAX: usize = 1000;
-/// How long, and how often, a read asks again for a leader. An election takes a second, and a split vote another.
-const ELECTION_BOUND: Duration = Duration::from_secs(4);
+/// Pause between two tries while the members elect a leader.
 const ELECTION_POLL_PERIOD: Duration = Duration::from_millis(100);
 
 pub(super) async fn status(
@@ -277,9 +276,8 @@ async fn wait(member: &Member, consistency: i32) -> Result<(), Refusal> {
 pub(super) async fn barrier(member: &Member) -> Result<u64, BarrierError> {
     let mut answer = member.replica.barrier().await;
     let since = clock::instant();
-    while matches!(answer, Err(BarrierError::Unavailable { .. }))
-        && since.elapsed() < ELECTION_BOUND
-    {
+    let bound = Duration::from_millis(member.config.network.election_wait_ms());
+    while matches!(answer, Err(BarrierError::Unavailable { .. })) && since.elapsed() < bound {
         clock::pause(ELECTION_POLL_PERIOD).await;
         answer = member.replica.barrier().await;
     }

@@ -12,8 +12,10 @@ use super::caller::Caller;
 use super::permit::Subject;
 use super::refusal::Refusal;
 use super::{act, peers, read};
+use crate::serve::documents::{Asked, members};
 use crate::serve::member::Member;
-use regraft_api::Check;
+use regraft_api::{Check, CheckResult, placement_checks};
+use regraft_state::view::View;
 use regraft_wire::admin::v1 as wire;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +33,10 @@ pub(super) async fn doctor(
         return read::document(member, &clusters::rights(member, &view).await);
     }
     caller.operator(member, Subject::Fleet)?;
-    let view = act::fresh(member).await?;
+    let view = match act::fresh(member).await {
+        Ok(view) => view,
+        Err(refusal) => return without_majority(member, refusal),
+    };
     let others = member
         .peers()
         .into_iter()
@@ -66,7 +71,7 @@ pub(super) async fn doctor(
             Err(refusal) => {
                 let problem = regraft_web::Refusal::from(refusal).problem;
                 checks.push(Check::problem(
-                    regraft_api::CheckResult::Failed,
+                    CheckResult::Failed,
                     ("member", id),
                     problem.message,
                     "see `regraft get members`",
@@ -74,11 +79,12 @@ pub(super) async fn doctor(
             }
         }
     }
+    checks.extend(placement_checks(&members(&view, member, Asked::WithProof)));
     checks.extend(empty_lists::checks(member).await);
     checks.extend(super::sight::checks(&view, regraft_process::clock::now()));
     checks.extend(view.sicknesses().map(|sickness| {
         Check::problem(
-            regraft_api::CheckResult::Failed,
+            CheckResult::Failed,
             ("member", sickness.member),
             format!("it cannot {}: {}", sickness.ability, sickness.cause),
             sickness.ability.next_action(),
@@ -90,7 +96,7 @@ pub(super) async fn doctor(
             suspension.actor
         );
         Check::problem(
-            regraft_api::CheckResult::Warning,
+            CheckResult::Warning,
             ("suspension", &suspension.subject),
             message,
             "run `regraft resume`",
@@ -104,5 +110,21 @@ pub(super) async fn doctor(
             .chain(logs)
             .chain(coverage::applications(&view)),
     );
+    read::document(member, &checks)
+}
+
+/// The findings about the network, if they may explain why the members have no leader.
+fn without_majority(member: &Member, refusal: Refusal) -> Result<wire::Document, Refusal> {
+    let mut checks = placement_checks(&members(&View::default(), member, Asked::AsItIs));
+    checks.retain(|check| check.area == "network" && check.result != CheckResult::Ok);
+    if checks.is_empty() {
+        return Err(refusal);
+    }
+    checks.push(Check::problem(
+        CheckResult::Failed,
+        ("member", member.config.member),
+        regraft_web::Refusal::from(refusal).problem.message,
+        "the other checks need a leader, so follow the advice above first",
+    ));
     read::document(member, &checks)
 }
