@@ -13,6 +13,8 @@ scenario("a reverted version is listed as bad, and only an operator can clear it
   await link(row, /^incident payments-/).waitFor();
   assert.equal(await button(page, "Clear").count(), 0);
 
+  // An open page would go on asking without its session.
+  await page.goto("about:blank");
   await context.clearCookies();
   await signIn(page, "operator", "/bad-versions");
   await row.waitFor();
