@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Page } from "playwright-core";
 import { button, card, heading, link, scenario, sees } from "./browser";
 import { inspect } from "./inspect";
 import { ask } from "./stage";
 
 const LOADS = 5;
-/** Until the member has reported all 10,000 targets. Beside other plays, it reports about 100 a second. */
-const REPORTS_MS = 240_000;
+const TARGETS = 10_000;
+/** Between two looks at how many targets the member has reported. */
+const PAUSE_MS = 20_000;
 
 scenario(
   "a visitor on loopback pages and searches 10,000 targets, and signs in by a link",
@@ -17,9 +20,8 @@ scenario(
     await ask({ kill: 2 });
     const { url } = JSON.parse(await ask("crowd"));
     await context.addInitScript(markFirstRow);
-    await page.goto(new URL(url).origin);
+    await openWhenAllAreReported(page, new URL(url).origin);
     await sees(page, "1–25 of 100");
-    await link(page, "10,000 unreachable").waitFor({ timeout: REPORTS_MS });
     assert.equal(await page.getByRole("row").count(), 26);
     await sees(page.getByRole("row").nth(1), "Unreachable in 100 of 100 clusters");
     await sees(page, "Sign in as an operator");
@@ -63,6 +65,22 @@ scenario(
     assert(await button(page, "Suspend all").isEnabled());
   },
 );
+
+/**
+ * How fast the member reports depends on the other tests, so this fails only if it makes no progress.
+ * The page is closed between two looks, because an open page makes the member list all targets again and again.
+ */
+async function openWhenAllAreReported(page: Page, origin: string): Promise<void> {
+  let reported = 0;
+  while (reported < TARGETS) {
+    await page.goto("about:blank");
+    await sleep(PAUSE_MS);
+    await page.goto(origin);
+    const count = Number((await link(page, /^[\d,]+ unreachable$/).innerText()).replace(/\D/g, ""));
+    assert(count > reported, `the member has stopped at ${count} of ${TARGETS} targets`);
+    reported = count;
+  }
+}
 
 /** Runs in the page. */
 function markFirstRow(): void {
