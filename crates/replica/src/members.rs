@@ -36,10 +36,6 @@ const BEHIND_ENTRIES_MAX: u64 = 1_000;
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 /// How long a change may take until its outcome is called unknown.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long what was changed already may take to be applied here.
-const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the new leader may take to be known.
-const LEAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Said of a change whose end was not seen.
 const IN_DOUBT: &str = "asked for, and not seen to be done";
 /// How often a leader looks whether a change was left half-done.
@@ -118,14 +114,16 @@ pub(crate) async fn change(
         });
     }
     let known = Known::of(&metrics);
+    // A handover or a commit takes a few round trips, as a new connection does.
+    let timeout = peers.connection_timeout();
     let asked = match &change {
         MemberChange::Add { id, address } => known.add(peers, *id, address).await?,
         MemberChange::Promote { id, replaces } => known.promote(*id, *replaces)?,
         MemberChange::Remove { id } => known.remove(*id)?,
-        MemberChange::Lead { id } => return lead(local, &known, *id).await,
+        MemberChange::Lead { id } => return lead(local, &known, *id, timeout).await,
     };
     let Some(asked) = asked else {
-        return confirm(local, &metrics).await;
+        return confirm(local, &metrics, timeout).await;
     };
     let applied = apply(&local.raft, asked).await;
     // It may be done later, and nobody would say so then.
@@ -146,7 +144,11 @@ pub(crate) async fn change(
 
 /// It looks as if a change were done already. So it is only when this member still leads, so that it knows all changes,
 /// and when what it knows is committed.
-async fn confirm(local: &Local, looked: &RaftMetrics<Types>) -> Result<(), MembersError> {
+async fn confirm(
+    local: &Local,
+    looked: &RaftMetrics<Types>,
+    timeout: Duration,
+) -> Result<(), MembersError> {
     if planted::has(Bug::ChangeConfirmedEarly) {
         return Ok(());
     }
@@ -159,10 +161,7 @@ async fn confirm(local: &Local, looked: &RaftMetrics<Types>) -> Result<(), Membe
     // A new leader's read point may be an entry that is not committed yet: what is applied is.
     let mut applied = local.state.applied();
     let waiting = applied.wait_for(|applied| *applied >= read);
-    if !matches!(
-        tokio::time::timeout(CONFIRM_TIMEOUT, waiting).await,
-        Ok(Ok(_))
-    ) {
+    if !matches!(tokio::time::timeout(timeout, waiting).await, Ok(Ok(_))) {
         return Err(under_way());
     }
     let known = local.state.position().membership;
@@ -423,7 +422,12 @@ pub(crate) fn behind(metrics: &RaftMetrics<Types>) -> BTreeMap<u64, u64> {
         .collect()
 }
 
-async fn lead(local: &Local, known: &Known, id: u64) -> Result<(), MembersError> {
+async fn lead(
+    local: &Local,
+    known: &Known,
+    id: u64,
+    timeout: Duration,
+) -> Result<(), MembersError> {
     if id == known.me {
         return Ok(());
     }
@@ -447,7 +451,7 @@ async fn lead(local: &Local, known: &Known, id: u64) -> Result<(), MembersError>
     })?;
     let leads = local
         .raft
-        .wait(Some(LEAD_TIMEOUT))
+        .wait(Some(timeout))
         .metrics(
             |metrics| metrics.current_leader == Some(id),
             "the other leads",

@@ -298,6 +298,14 @@ impl Replica {
         }
     }
 
+    /// Reaches a member, or the members of its seat, at another Raft address from now on.
+    ///
+    /// # Errors
+    /// Why that member does not answer there. The old address then stays in use, so a wrong one cannot cost the majority.
+    pub async fn readdress(&self, member: u64, address: &str) -> Result<(), String> {
+        self.0.peers.readdress(member, address).await
+    }
+
     /// A linearizable read point: everything acknowledged before the call is applied here when it
     /// returns. Gives the index that is applied.
     ///

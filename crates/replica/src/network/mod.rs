@@ -84,7 +84,7 @@ pub(crate) struct Peers {
     transport: Option<Transport>,
     runtime: Handle,
     /// As the own configuration says them, by the ids in the certificates.
-    addresses: BTreeMap<u64, String>,
+    addresses: Mutex<BTreeMap<u64, String>>,
     /// As the membership says them.
     members: Mutex<BTreeMap<u64, String>>,
     clients: Mutex<BTreeMap<(u64, Lane), RaftClient<Channel>>>,
@@ -108,6 +108,7 @@ impl Peers {
         disks: KnownDisks,
     ) -> Self {
         let addresses = config.peers.iter();
+        let addresses = addresses.map(|(id, peer)| (ids.certified(*id), peer.address.clone()));
         Self {
             me: config.node_id,
             cluster_id: config.cluster_id.clone(),
@@ -117,9 +118,7 @@ impl Peers {
             own,
             transport,
             runtime,
-            addresses: addresses
-                .map(|(id, peer)| (ids.certified(*id), peer.address.clone()))
-                .collect(),
+            addresses: Mutex::new(addresses.collect()),
             members: Mutex::default(),
             clients: Mutex::default(),
             disks,
@@ -149,8 +148,29 @@ impl Peers {
     }
 
     /// The addresses in the own configuration, by the ids in the certificates.
-    pub(crate) fn configured(&self) -> &BTreeMap<u64, String> {
-        &self.addresses
+    pub(crate) fn configured(&self) -> BTreeMap<u64, String> {
+        lock(&self.addresses).clone()
+    }
+
+    /// Uses another address for a member, if the holder of its certificate answers there.
+    pub(crate) async fn readdress(&self, member: u64, address: &str) -> Result<(), String> {
+        let certified = self.ids.certified(member);
+        if certified != self.ids.certified(self.me) {
+            let tls = self.tls().ok_or("this member has no certificates")?;
+            let expected = Identity::Member {
+                node_id: certified,
+                cluster_id: self.cluster_id.clone(),
+            };
+            tokio::time::timeout(self.connection_timeout(), tls.connect(address, &expected))
+                .await
+                .map_err(|_| format!("{address} does not answer"))?
+                .map_err(|error| error.to_string())?;
+        }
+        // Under the lock of the clients, so that none is made for the old address afterwards.
+        let mut clients = lock(&self.clients);
+        lock(&self.addresses).insert(certified, address.to_owned());
+        clients.retain(|(id, _), _| self.ids.certified(*id) != certified);
+        Ok(())
     }
 
     pub(crate) fn tls(&self) -> Option<&Arc<Tls>> {
@@ -261,10 +281,11 @@ impl Peers {
         if let Some(client) = clients.get(&(target, lane)) {
             return Ok(client.clone());
         }
-        let address = self
-            .addresses
+        let configured = lock(&self.addresses)
             .get(&self.ids.certified(target))
-            .map(String::as_str)
+            .cloned();
+        let address = configured
+            .as_deref()
             .or(member_address)
             .or(learned.as_deref())
             .ok_or_else(|| {

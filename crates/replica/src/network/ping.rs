@@ -124,9 +124,10 @@ impl Peers {
 
     /// The other members. Until it has heard from a leader, a member believes its configuration.
     fn others(&self) -> Vec<u64> {
+        let configured = self.configured();
         let members = lock(&self.members);
         let known = if members.is_empty() {
-            &self.addresses
+            &configured
         } else {
             &*members
         };

@@ -15,9 +15,6 @@ use std::time::Duration;
 use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status};
 
-/// Time for name lookup, handshake and answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-
 /// Answers for this member.
 pub(crate) struct Answering {
     pub(crate) cluster_id: String,
@@ -25,8 +22,14 @@ pub(crate) struct Answering {
     pub(crate) running: Option<(Arc<Local>, Arc<Peers>)>,
 }
 
-/// Asks on a new connection: the process at a seat's address changes.
-pub(super) async fn ask(tls: &Arc<Tls>, cluster_id: &str, seat: u64, address: &str) -> Answer {
+/// Asks on a new connection: the process at a seat's address changes. `timeout` covers name lookup, handshake and answer.
+pub(super) async fn ask(
+    tls: &Arc<Tls>,
+    cluster_id: &str,
+    seat: u64,
+    address: &str,
+    timeout: Duration,
+) -> Answer {
     let expected = Identity::Member {
         node_id: seat,
         cluster_id: cluster_id.to_owned(),
@@ -38,7 +41,7 @@ pub(super) async fn ask(tls: &Arc<Tls>, cluster_id: &str, seat: u64, address: &s
     });
     let channel = Endpoint::from_static("http://seat").connect_with_connector_lazy(connector);
     let mut client = SeatsClient::new(channel);
-    let asked = tokio::time::timeout(ANSWER_WITHIN, client.ask(wire::SeatRequest {}));
+    let asked = tokio::time::timeout(timeout, client.ask(wire::SeatRequest {}));
     match asked.await.map(|it| it.map(Response::into_inner)) {
         Ok(Ok(answer)) if answer.node_id == 0 => Answer::Empty,
         Ok(Ok(answer)) => Answer::Runs(Sitting {

@@ -32,8 +32,8 @@ pub(crate) async fn follow(local: Arc<Local>, peers: Arc<Peers>, stop: Cancellat
         loop {
             every.tick().await;
             for (seat, address) in peers.configured() {
-                let reason = step(&local, &peers, *seat, address).await.err();
-                if logged.insert(*seat, reason.clone()).flatten() != reason
+                let reason = step(&local, &peers, seat, &address).await.err();
+                if logged.insert(seat, reason.clone()).flatten() != reason
                     && let Some(reason) = reason
                 {
                     tracing::warn!(seat, reason, "the member in a slot is not a voter");
@@ -48,7 +48,8 @@ async fn step(local: &Local, peers: &Peers, seat: u64, address: &str) -> Result<
     let (Some(tls), Some(_)) = (peers.tls(), unsettled(local, seat)) else {
         return Ok(());
     };
-    let answer = ask(tls, &peers.cluster_id, seat, address).await;
+    let timeout = peers.connection_timeout();
+    let answer = ask(tls, &peers.cluster_id, seat, address, timeout).await;
     // The question may have taken a while.
     let (Answer::Runs(sitting), Some(members)) = (answer, unsettled(local, seat)) else {
         return Ok(());

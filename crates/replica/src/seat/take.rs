@@ -99,6 +99,7 @@ async fn ask_until_chosen(
     tls: &Arc<Tls>,
     waits_for: impl Fn(&str),
 ) -> Result<u64, Error> {
+    let timeout = Duration::from_millis(config.timings.connection_timeout_ms);
     let mut every = tokio::time::interval(ASK_INTERVAL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -109,7 +110,7 @@ async fn ask_until_chosen(
         let asked = others.map(|(seat, peer)| async move {
             (
                 *seat,
-                ask(tls, &config.cluster_id, *seat, &peer.address).await,
+                ask(tls, &config.cluster_id, *seat, &peer.address, timeout).await,
             )
         });
         let answers = join_all(asked).await.into_iter().collect();
