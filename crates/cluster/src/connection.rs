@@ -51,7 +51,7 @@ pub struct Config {
 }
 
 /// Where credentials are: a kubeconfig file.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KubeconfigSource {
     /// Path of the file.
     pub path: PathBuf,

@@ -2,7 +2,7 @@
 
 use super::parse::location;
 use super::schema;
-use super::{AdminAddress, MemberConfig, Peer, Purpose};
+use super::{AdminAddress, MemberConfig, Origin, Peer, Purpose};
 use crate::spanned::Spanned;
 use regraft_identity::check_cluster_id;
 use regraft_model::id::MemberId;
@@ -20,6 +20,8 @@ const ADMIN_SOCKET: &str = "admin.sock";
 const SOCKET_PATH_BYTES_MAX: usize = 100;
 const LEVELS: [&str; 5] = ["error", "warn", "info", "debug", "trace"];
 const NAME_BYTES_MAX: usize = 63;
+pub(super) const NAME_RULE: &str =
+    "use at most 63 of a-z, 0-9, `-` and `.`, beginning and ending with a letter or digit";
 
 /// Collects problems, so that a person corrects them all in one go.
 pub(super) struct Check<'a> {
@@ -114,7 +116,10 @@ impl Check<'_> {
         let repositories = self.repositories(schema.repositories);
         let sources = self.access(&schema.sources, schema.redirects);
         let decryption = self.decryption(&schema.decryption, &repositories);
-        let clusters = self.clusters(schema.clusters, &schema.listen);
+        let mut clusters = self.clusters(schema.clusters, &schema.listen);
+        let kubeconfig_dir = schema
+            .kubeconfig_dir
+            .map(|dir| self.kubeconfig_dir(&dir, &mut clusters));
         let alongside = schema
             .alongside
             .map(|written| crate::alongside::read(self, written, &clusters, &repositories));
@@ -158,6 +163,7 @@ impl Check<'_> {
             dashboard,
             teams,
             clusters,
+            kubeconfig_dir,
             metrics,
             log_stores,
             alertmanagers,
@@ -170,6 +176,7 @@ impl Check<'_> {
             log_format: schema.log.format,
             log_level,
             warnings: Vec::new(),
+            origin: Origin::default(),
         })
     }
 
@@ -209,25 +216,12 @@ impl Check<'_> {
 
     pub(super) fn name(&mut self, what: &str, name: &Spanned<String>) {
         let text = &name.value;
-        let ok = !text.is_empty()
-            && text.len() <= NAME_BYTES_MAX
-            && text
-                .bytes()
-                .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == b'-' || c == b'.')
-            && text
-                .bytes()
-                .next()
-                .is_some_and(|c| c.is_ascii_alphanumeric())
-            && text
-                .bytes()
-                .last()
-                .is_some_and(|c| c.is_ascii_alphanumeric());
-        if !ok {
+        if !is_name(text) {
             self.wrong(
                 name,
                 "BadName",
                 format!("`{text}` is not a valid name for a {what}"),
-                "use at most 63 of a-z, 0-9, `-` and `.`, beginning and ending with a letter or digit",
+                NAME_RULE,
             );
         }
     }
@@ -476,6 +470,16 @@ impl Check<'_> {
             }
         }
     }
+}
+
+pub(super) fn is_name(text: &str) -> bool {
+    let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    text.len() <= NAME_BYTES_MAX
+        && text
+            .chars()
+            .all(|c| is_alphanumeric(c) || c == '-' || c == '.')
+        && text.starts_with(is_alphanumeric)
+        && text.ends_with(is_alphanumeric)
 }
 
 /// Where to listen. Of all names only `localhost` means the same on every machine.

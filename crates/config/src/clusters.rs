@@ -1,14 +1,17 @@
-//! `clusters`: how the member reaches each cluster.
+//! `clusters` and `kubeconfigDir`: how the member reaches each cluster.
 
-use super::check::Check;
+use super::check::{Check, NAME_RULE, is_name};
+use super::parse::location;
 use super::schema;
 use crate::spanned::Spanned;
 use regraft_cluster::KubeconfigSource;
 use regraft_model::id::ClusterName;
+use regraft_model::problem::{Problem, Severity};
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 /// One cluster, by the name that `Cluster` objects give.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterAccess {
     /// The name of these credentials.
     pub name: ClusterName,
@@ -19,7 +22,7 @@ pub struct ClusterAccess {
 }
 
 /// The way to a cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Way {
     /// Directly, with these credentials.
     Kubeconfig(KubeconfigSource),
@@ -56,6 +59,68 @@ impl Check<'_> {
             Some(ClusterAccess { name, way, mirror })
         };
         clusters.into_iter().filter_map(access).collect()
+    }
+
+    /// Adds a cluster for each file in the folder that `clusters` does not cover yet, and gives the folder.
+    ///
+    /// The files are not read here: a broken one is a lost cluster, and must not keep the member from the other clusters.
+    pub(super) fn kubeconfig_dir(
+        &mut self,
+        written: &Spanned<String>,
+        clusters: &mut Vec<ClusterAccess>,
+    ) -> PathBuf {
+        let dir = self.path(&written.value);
+        if !self.whole_path(written, &written.value) {
+            return dir;
+        }
+        let files = visible_files(&dir).unwrap_or_else(|error| {
+            if self.looks_at_machine() {
+                let message = format!("the folder {} cannot be read: {error}", dir.display());
+                self.wrong(
+                    written,
+                    "Unreadable",
+                    message,
+                    "create it, or check its permissions",
+                );
+            }
+            Vec::new()
+        });
+        for path in files {
+            let file = path.file_name().unwrap_or_default().to_string_lossy();
+            let name = file.strip_suffix(".kubeconfig").unwrap_or(&file);
+            let covers = |access: &ClusterAccess| {
+                access.name.as_str() == name
+                    || access
+                        .kubeconfig()
+                        .is_some_and(|source| source.path == path)
+            };
+            if clusters.iter().any(covers) {
+                continue;
+            }
+            if !is_name(name) {
+                self.warnings.push(Problem {
+                    location: location(self.file, &written.referenced),
+                    severity: Severity::Warning,
+                    reason: "BadName".to_owned(),
+                    message: format!(
+                        "regraft ignores {}, because `{name}` is not a valid name for a cluster",
+                        path.display()
+                    ),
+                    action: NAME_RULE.to_owned(),
+                });
+                continue;
+            }
+            clusters.push(ClusterAccess {
+                name: name.into(),
+                way: Way::Kubeconfig(KubeconfigSource {
+                    path,
+                    context: None,
+                    namespace: None,
+                }),
+                mirror: false,
+            });
+        }
+        dir
     }
 
     /// A kubeconfig that exists and names a server.
@@ -109,4 +174,17 @@ impl Check<'_> {
         self.wrong(&cluster.name, reason, message, action);
         None
     }
+}
+
+/// In the order of their names. Kubernetes keeps the versions of a mounted Secret in hidden entries.
+fn visible_files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(dir)? {
+        let entry = entry?;
+        if !entry.file_name().to_string_lossy().starts_with('.') && entry.path().is_file() {
+            files.push(entry.path());
+        }
+    }
+    files.sort();
+    Ok(files)
 }

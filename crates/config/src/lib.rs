@@ -25,6 +25,7 @@ mod log_stores;
 mod mend;
 mod metrics;
 mod notifications;
+mod origin;
 mod parse;
 mod receive;
 pub mod reference;
@@ -57,6 +58,7 @@ pub use forge::Forge;
 pub use keys::{SigningKey, TrustedKeys};
 pub use log_stores::LogStoreAccess;
 pub use metrics::MetricsService;
+pub use origin::Origin;
 pub use receive::{AlertTopic, Receive, Sender, Sends};
 pub use schema::LogFormat;
 pub use trust::Trust;
@@ -125,6 +127,8 @@ pub struct MemberConfig {
     pub teams: Vec<regraft_web::Team>,
     /// Credentials for clusters.
     pub clusters: Vec<ClusterAccess>,
+    /// The folder whose kubeconfigs are among `clusters`.
+    pub kubeconfig_dir: Option<PathBuf>,
     /// Credentials for services with metrics.
     pub metrics: Vec<MetricsService>,
     /// The log store of each cluster that has one.
@@ -143,6 +147,8 @@ pub struct MemberConfig {
     pub log_level: String,
     /// What works, and should be put right all the same.
     pub warnings: Vec<Problem>,
+    /// The file that it was read from.
+    pub origin: Origin,
 }
 
 /// How one member is reached by the others.
@@ -319,6 +325,7 @@ pub fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Problem>>
         Ok(mut config) if problems.is_empty() => {
             let warnings = empty_lists::warnings(&file, &text, &config);
             config.warnings.extend(warnings);
+            config.origin = Origin::new(path, &text);
             Ok(config)
         }
         Ok(_) => Err(problems),

@@ -22,6 +22,7 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) listen: Listen,
     /// All members of the installation, with the addresses at which the others reach them. Every member can use the same list.
+    /// A changed address needs no restart.
     /// Example: `[]`.
     #[serde(default)]
     pub(super) peers: Vec<Peer>,
@@ -38,9 +39,12 @@ pub(super) struct File {
     /// The Git repositories and branches that the member tracks. Example: `[]`.
     #[serde(default)]
     pub(super) repositories: Vec<Repository>,
-    /// The credentials with which the member reaches each cluster. Example: `[]`.
+    /// The credentials with which the member reaches each cluster. A change [needs no restart](../run/clusters.md). Example: `[]`.
     #[serde(default)]
     pub(super) clusters: Vec<Cluster>,
+    /// A folder with one kubeconfig for each further cluster, named `CLUSTER` or `CLUSTER.kubeconfig`. An entry in `clusters` takes
+    /// precedence over a file. Example: `kubeconfigs`.
+    pub(super) kubeconfig_dir: Option<Spanned<String>>,
     /// Repairs the applications that Flux or Argo CD deploys. Example: `{rules: [{mode: propose}]}`.
     #[serde(default, deserialize_with = "present")]
     #[schemars(with = "super::alongside::Written")]

@@ -28,6 +28,7 @@ const PARTS: &[(Part, &[&str])] = &[
             "node/healing",
             "node/members::agent",
             "node/members::certificates",
+            "node/members::clusters",
             "node/members::keys::cluster",
             "node/people::alerts::a",
             "node/people::browser",

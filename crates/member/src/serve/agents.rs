@@ -1,9 +1,11 @@
 //! Takes the connections of agents, each for the one cluster that its certificate names.
 
+use super::clusters::Configured;
 use super::member::Member;
 use futures::StreamExt as _;
 use regraft_config::Way;
 use regraft_identity::{Connection, Tls, incoming};
+use regraft_model::id::ClusterName;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -28,11 +30,16 @@ async fn serve_one(member: &Member, connection: Connection) {
             "rejected an agent, because its certificate does not specify a cluster"
         );
     };
-    let mut clusters = member.config.clusters.iter();
-    if !clusters.any(|it| it.name.as_str() == cluster && matches!(it.way, Way::Agent(_))) {
-        let next = format!(
-            "add `{{name: {cluster}, agent: true}}` to `clusters` of all members, and restart them"
-        );
+    let name = ClusterName::from(cluster.as_str());
+    // An agent dials every member, also the one in its own cluster, which has no use for it.
+    let is_own = member.config.runs_in.as_ref() == Some(&name);
+    let is_admitted = |configured: &Configured| {
+        let access = configured.get(&name);
+        access.is_some_and(|access| is_own || matches!(access.way, Way::Agent(_)))
+    };
+    let mut configured = member.clusters.configured();
+    if !is_admitted(&configured.borrow()) {
+        let next = format!("add `{{name: {cluster}, agent: true}}` to `clusters` of all members");
         return tracing::warn!(
             cluster,
             next,
@@ -45,7 +52,12 @@ async fn serve_one(member: &Member, connection: Connection) {
         tracing::info!(cluster, "an agent connected");
     };
     let (agents, members) = (member.clusters.agents(), member.config.members.len());
-    let ended = agents.serve(&cluster, connection, members, greeted).await;
+    let ended = tokio::select! {
+        ended = agents.serve(&cluster, connection, members, greeted) => ended,
+        _ = configured.wait_for(|configured| !is_admitted(configured)) => {
+            Err("its cluster was removed from the configuration".to_owned())
+        }
+    };
     let reason = ended
         .err()
         .unwrap_or_else(|| "it closed the connection".to_owned());

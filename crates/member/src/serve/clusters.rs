@@ -4,6 +4,7 @@
 mod acts;
 mod logs;
 mod probe;
+mod reconfigure;
 
 use super::engine::Engine;
 use super::generated::SeededChart;
@@ -29,7 +30,7 @@ use regraft_telemetry::Vantage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Events of one cluster that wait; then its watches wait.
@@ -41,9 +42,12 @@ const APPLIES_MAX: usize = 32;
 /// No apply takes longer: waiting for CRDs and namespaces is bounded in itself, and much shorter.
 const APPLY_BOUND: Duration = Duration::from_secs(300);
 
+/// The credentials of clusters, by their names.
+pub(super) type Configured = BTreeMap<ClusterName, ClusterAccess>;
+
 /// All clusters of this member.
 pub(super) struct Clusters {
-    configured: BTreeMap<ClusterName, ClusterAccess>,
+    configured: watch::Sender<Configured>,
     agents: Agents,
     pub(super) log_stores: Arc<super::log_stores::LogStores>,
     engine: Engine,
@@ -53,6 +57,8 @@ pub(super) struct Clusters {
 
 struct Link {
     credentials: String,
+    /// The kinds that the engine asked for, for the next connection.
+    kinds: BTreeSet<KindVersion>,
     /// For people: the server and where its credentials are.
     place: Place,
     /// Absent without credentials.
@@ -95,11 +101,7 @@ impl Clusters {
         Self {
             agents: Agents::default(),
             log_stores: Arc::new(super::log_stores::LogStores::new(config.log_stores.clone())),
-            configured: config
-                .clusters
-                .iter()
-                .map(|it| (it.name.clone(), it.clone()))
-                .collect(),
+            configured: watch::Sender::new(by_name(&config.clusters)),
             engine,
             runtime: tokio::runtime::Handle::current(),
             links: Arc::default(),
@@ -109,6 +111,19 @@ impl Clusters {
     /// The agents that have dialled in.
     pub(super) fn agents(&self) -> &Agents {
         &self.agents
+    }
+
+    /// The credentials of this name in the current configuration.
+    pub(super) fn access(&self, credentials: &str) -> Option<ClusterAccess> {
+        self.configured
+            .borrow()
+            .get(&ClusterName::from(credentials))
+            .cloned()
+    }
+
+    /// The current credentials, and their changes.
+    pub(super) fn configured(&self) -> watch::Receiver<Configured> {
+        self.configured.subscribe()
     }
 
     /// Connects a cluster if need be, and watches exactly these kinds.
@@ -130,27 +145,25 @@ impl Clusters {
             link.watch(kinds);
             return None;
         }
-        let access = self
-            .configured
-            .get(&ClusterName::from(credentials.as_str()));
-        let mut link = Link {
-            credentials: credentials.clone(),
-            place: access.map(place_of).unwrap_or_default(),
-            connection: None,
-            standing: Standing::default(),
-            unseen: BTreeMap::new(),
-            permits: Arc::new(Semaphore::new(APPLIES_MAX)),
-            running: BTreeMap::new(),
-            acting: BTreeMap::new(),
-        };
+        let mut link = Link::new(credentials, kinds);
+        let lost = self.open(&name, &mut link);
+        links.insert(name, link);
+        lost
+    }
+
+    /// Connects a link that has no connection. Gives the loss of the cluster if that is impossible.
+    fn open(&self, name: &ClusterName, link: &mut Link) -> Option<Event> {
+        let credentials = &link.credentials;
+        let access = self.access(credentials);
+        link.place = access.as_ref().map(place_of).unwrap_or_default();
         let connection = access
             .ok_or_else(|| {
                 format!(
                     "this member's configuration has no cluster credentials named `{credentials}`"
                 )
             })
-            .and_then(|access| self.connect(&name, access, kinds));
-        let lost = match connection {
+            .and_then(|access| self.connect(name, &access, link.kinds.clone()));
+        match connection {
             Ok(connection) => {
                 link.connection = Some(connection);
                 None
@@ -159,20 +172,14 @@ impl Clusters {
                 tracing::warn!(
                     cluster = %name,
                     %reason,
-                    next = format!("add `{credentials}` to `clusters` in this member's configuration and restart it, or correct the Cluster in Git"),
+                    next = format!("add `{credentials}` to `clusters` in this member's configuration, or correct the Cluster in Git"),
                     "this member cannot connect to the cluster"
                 );
                 link.standing.state = ConnectionState::Lost;
                 link.standing.message.clone_from(&reason);
-                let event = ClusterEvent::Lost { reason };
-                Some(Event::Cluster {
-                    cluster: name.clone(),
-                    event,
-                })
+                Some(lost(name, reason))
             }
-        };
-        links.insert(name, link);
-        lost
+        }
     }
 
     /// Disconnects a cluster.
@@ -467,6 +474,18 @@ impl Clusters {
     }
 }
 
+fn by_name(clusters: &[ClusterAccess]) -> Configured {
+    let named = |access: &ClusterAccess| (access.name.clone(), access.clone());
+    clusters.iter().map(named).collect()
+}
+
+fn lost(cluster: &ClusterName, reason: String) -> Event {
+    Event::Cluster {
+        cluster: cluster.clone(),
+        event: ClusterEvent::Lost { reason },
+    }
+}
+
 fn place_of(access: &ClusterAccess) -> Place {
     match &access.way {
         Way::Kubeconfig(source) => Place {
@@ -631,6 +650,20 @@ fn note(links: &Mutex<BTreeMap<ClusterName, Link>>, cluster: &ClusterName, event
 }
 
 impl Link {
+    fn new(credentials: String, kinds: BTreeSet<KindVersion>) -> Self {
+        Self {
+            credentials,
+            kinds,
+            place: Place::default(),
+            connection: None,
+            standing: Standing::default(),
+            unseen: BTreeMap::new(),
+            permits: Arc::new(Semaphore::new(APPLIES_MAX)),
+            running: BTreeMap::new(),
+            acting: BTreeMap::new(),
+        }
+    }
+
     /// Watches exactly these kinds from now on; nobody misses the others.
     fn watch(&mut self, kinds: BTreeSet<KindVersion>) {
         let unseen = self.unseen.len();
@@ -640,8 +673,9 @@ impl Link {
             self.standing.message = describe_unseen(&self.unseen);
         }
         if let Some(connection) = &self.connection {
-            connection.cluster.set_kinds(kinds);
+            connection.cluster.set_kinds(kinds.clone());
         }
+        self.kinds = kinds;
     }
 
     fn lose(&mut self, cluster: &ClusterName, reason: &str) {

@@ -77,6 +77,12 @@ impl Engine {
         self.0.send(Input::Call(Box::new(hear))).await;
     }
 
+    /// Replaces the settings for Flux and Argo CD, waiting for room.
+    pub(super) async fn set_alongside(&self, alongside: regraft_config::Alongside) {
+        let set = |engine: &mut regraft_engine::Engine| engine.enable_alongside(alongside.settings);
+        self.0.send(Input::Call(Box::new(set))).await;
+    }
+
     /// Ends the loop, and with it everything that effects go to.
     pub(super) async fn end(&self) {
         self.0.send(Input::End).await;

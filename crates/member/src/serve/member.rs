@@ -10,14 +10,24 @@ use super::propose::People;
 use regraft_config::{MemberConfig, Peer};
 use regraft_engine::Proof;
 use regraft_model::id::MemberId;
+use regraft_model::network::Network;
 use regraft_model::time::Timestamp;
 use regraft_replica::{Replica, seat_of};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
+
+/// A question on a new connection takes three round trips of up to 300 ms. The rest is for a lost packet.
+const TRAVEL_TIME: Duration = Duration::from_secs(2);
 
 /// A running member.
 pub(super) struct Member {
+    /// As it was at the start. [`Clusters`] has the current clusters, and `addresses` the current peers.
     pub(super) config: MemberConfig,
+    /// The configured members, at the addresses that are in use.
+    pub(super) addresses: watch::Sender<Vec<Peer>>,
+    /// The parts of the configuration file that are not in effect.
+    pub(super) unapplied: watch::Sender<Vec<super::reconfigure::Unapplied>>,
     pub(super) replica: Replica,
     pub(super) metrics: Metrics,
     pub(super) engine: Engine,
@@ -57,7 +67,15 @@ impl Member {
                 false => sitting,
             }
         };
-        self.config.members.iter().flat_map(at).collect()
+        self.addresses.borrow().iter().flat_map(at).collect()
+    }
+
+    /// A short timeout for a question to another member, with the time that the distance adds.
+    pub(super) fn with_travel_time(&self, timeout: Duration) -> Duration {
+        match self.config.network {
+            Network::Local => timeout,
+            Network::Regions => timeout + TRAVEL_TIME,
+        }
     }
 
     /// Whether this member leads, and has fresh proof of it. Only that member notifies people.

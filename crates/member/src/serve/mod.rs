@@ -45,6 +45,7 @@ mod probe;
 mod propose;
 mod recall;
 mod receive;
+mod reconfigure;
 mod records;
 mod refusal;
 mod releases;

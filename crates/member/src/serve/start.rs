@@ -18,7 +18,9 @@ use super::receive::{self, Receiver};
 use super::refusal::{AFTER_HALT, not_started};
 use super::runner::Runner;
 use super::set_aside::{self, SetAside};
-use super::{EmptyFolder, admin, agents, announce, engine, follow, git, http, keep, webhook};
+use super::{
+    EmptyFolder, admin, agents, announce, engine, follow, git, http, keep, reconfigure, webhook,
+};
 use crate::log::PAGE;
 use data_encoding::HEXLOWER;
 use regraft_config::{AdminAddress, MemberConfig};
@@ -208,6 +210,7 @@ fn begin(
     follow_until(&tasks, stop, follow::round_trips(Arc::clone(member)));
     follow_until(&tasks, stop, follow::ticks(Arc::clone(member)));
     follow_until(&tasks, stop, certificates::follow(Arc::clone(member)));
+    follow_until(&tasks, stop, reconfigure::follow(Arc::clone(member)));
     if let Some(mut signer) = signer {
         follow_until(&tasks, stop, async move { match signer.keep().await {} });
     }
@@ -365,6 +368,8 @@ fn build(
         clusters,
         confirmed: watch::Sender::new(None),
         started_at: clock::now(),
+        addresses: watch::Sender::new(config.members.clone()),
+        unapplied: watch::Sender::default(),
         config,
     });
     dry_runs.start(Arc::downgrade(&member), stop.clone());

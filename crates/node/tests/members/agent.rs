@@ -258,3 +258,32 @@ fn an_agents_certificate_opens_only_its_own_cluster() {
         as_agent.err
     );
 }
+
+#[test]
+fn an_agent_is_disconnected_and_admitted_again_as_its_cluster_leaves_and_joins_the_configuration() {
+    let hub = Hub::start("");
+    let at = hub.trio.folder.path();
+    let plane = ControlPlane::shared(at, "edge").unwrap();
+    let program = hub.agent("agent-edge", hub.ports[0].number(), &plane.kubeconfig());
+    let _agent = Process::start("agent", &program, &at.join("agent.log")).unwrap();
+    let log = hub.trio.members[0].log();
+    wait_logged(log, "an agent connected");
+
+    hub.trio
+        .edit(1, |config| config.replace("name: edge", "name: other"));
+    wait_logged(log, "its cluster was removed from the configuration");
+    wait_logged(
+        log,
+        "rejected an agent, because its cluster is not configured",
+    );
+
+    hub.trio
+        .edit(1, |config| config.replace("name: other", "name: edge"));
+    let admitted = wait::until("the agent connects again", READY_BOUND, || {
+        let log = std::fs::read_to_string(log).unwrap();
+        (log.matches("an agent connected").count() > 1)
+            .then_some(())
+            .ok_or(log)
+    });
+    admitted.unwrap();
+}

@@ -9,13 +9,16 @@
 mod agent;
 mod backup;
 mod certificates;
+mod clusters;
 mod data;
 mod empty_lists;
 mod git_outage;
 mod github_app;
 mod health;
+mod isolation;
 mod keys;
 mod lock;
+mod moving;
 mod oversized;
 mod received;
 mod refusals;

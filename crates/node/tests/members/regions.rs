@@ -1,7 +1,7 @@
 //! Three members that are far from each other.
 
-use crate::support::{Trio, wait_logged};
-use regraft_testbed::{Link, wait};
+use crate::support::{Trio, assert_all_written, wait_logged};
+use regraft_testbed::{Link, Port, wait};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -9,11 +9,6 @@ const ROUND_TRIP_MS: u64 = 300;
 /// A member needs ten pings to forget a shorter round trip; the rest is for tests that share the machine.
 const BOUND: Duration = Duration::from_secs(60);
 const CLUSTERS: [&str; 3] = ["eu", "us", "ap"];
-
-fn edit(trio: &Trio, index: usize, change: impl Fn(String) -> String) {
-    let file = trio.members[index].config();
-    std::fs::write(file, change(std::fs::read_to_string(file).unwrap())).unwrap();
-}
 
 /// Members with the default setting, which reach each other through slow links.
 fn far_trio() -> (Trio, Vec<Link>) {
@@ -30,7 +25,7 @@ fn far_trio() -> (Trio, Vec<Link>) {
         for (port, link) in trio.raft.iter().zip(&links) {
             link.set_round_trip(Duration::from_millis(ROUND_TRIP_MS));
             let peer = |port: u16| format!(", raft: '127.0.0.1:{port}'");
-            edit(&trio, index, |config| {
+            trio.edit(index + 1, |config| {
                 config.replace(&peer(port.number()), &peer(link.port()))
             });
         }
@@ -66,7 +61,7 @@ fn far_members_ask_for_the_other_setting_and_then_outlast_their_leader() {
     );
 
     for index in 0..3 {
-        edit(&trio, index, |config| config + "network: regions\n");
+        trio.edit(index + 1, |config| config + "network: regions\n");
         assert!(trio.members[index].stop());
         trio.members[index].restart().unwrap();
     }
@@ -117,4 +112,62 @@ fn far_members_ask_for_the_other_setting_and_then_outlast_their_leader() {
     assert_eq!(status.json()["suspensions"][0]["actor"], "user/alice");
     let resumed = trio.regraft(follower, &["resume", "--all"]);
     assert_eq!(resumed.code, 0, "{}", resumed.err);
+}
+
+#[test]
+fn far_members_hand_over_the_lead_while_a_far_client_writes() {
+    let stores = [(); 3].map(|()| Port::reserve().unwrap());
+    let trio = Trio::start_edited(|id, config| {
+        let listen = format!("listen: {{store: '127.0.0.1:{}', ", stores[id - 1].number());
+        config.replace("listen: {", &listen) + "network: regions\n"
+    });
+    trio.make_certificate(&["client", "root", "--role", "admin"]);
+    let far = |port: &Port| {
+        let link = Link::start(port.number()).unwrap();
+        link.set_round_trip(Duration::from_millis(ROUND_TRIP_MS));
+        link
+    };
+    let links = Vec::from_iter(trio.raft.iter().map(far));
+    for id in 1..=3 {
+        for (port, link) in trio.raft.iter().zip(&links) {
+            let peer = |port: u16| format!(", raft: '127.0.0.1:{port}'");
+            trio.edit(id, |config| {
+                config.replace(&peer(port.number()), &peer(link.port()))
+            });
+        }
+    }
+    for member in &trio.members {
+        for link in &links {
+            wait_logged(member.log(), &format!("127.0.0.1:{}", link.port()));
+        }
+    }
+    wait::until("the members use the slow links", BOUND, || {
+        let members = trio
+            .regraft(1, &["get", "members", "-o", "json", "--stale"])
+            .json();
+        let is_far = |id: usize| members[id]["roundTrips"][1]["ms"].as_u64() >= Some(ROUND_TRIP_MS);
+        (0..3).all(is_far).then_some(()).ok_or(members.to_string())
+    })
+    .unwrap();
+    let clients = stores.each_ref().map(far);
+    let load = trio.start_load(clients.iter().map(Link::port));
+
+    for _ in 0..3 {
+        let next = trio.leader(1).unwrap() % 3 + 1;
+        // The third member forwards the command.
+        let handed = trio.regraft_as(
+            "client-root",
+            next % 3 + 1,
+            &["members", "lead", &next.to_string()],
+        );
+        assert_eq!(handed.code, 0, "{}", handed.err);
+        wait::until("member 1 knows the new leader", BOUND, || {
+            let leader = trio.leader(1);
+            (leader == Some(next))
+                .then_some(())
+                .ok_or(format!("{leader:?}"))
+        })
+        .unwrap();
+    }
+    assert_all_written(load);
 }

@@ -12,14 +12,14 @@ impl Trio {
         })
     }
 
-    fn lose_disk(&mut self, seat: usize) {
+    pub(crate) fn lose_disk(&mut self, seat: usize) {
         self.members[seat - 1].kill();
         std::fs::remove_dir_all(self.folder.path().join(format!("data-{seat}"))).unwrap();
     }
 
     /// Until exactly these are members, and all vote.
     #[track_caller]
-    fn wait_voters(&self, seat: usize, expected: [u64; 3]) {
+    pub(crate) fn wait_voters(&self, seat: usize, expected: [u64; 3]) {
         let voters = wait::until("the voters are the expected ones", READY_BOUND, || {
             let answer = self.regraft(seat, &["get", "members", "-o", "json"]);
             let members: Vec<serde_json::Value> =

@@ -1,5 +1,6 @@
 //! Real members on loopback, and the command line as a person uses it.
 
+use regraft_accept::load::{Load, Store, TlsPaths};
 use regraft_testbed::{Member, MemberOptions, Port, Signal, wait};
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
@@ -176,6 +177,31 @@ impl Trio {
         peers(&self.raft, &self.admin)
     }
 
+    /// Replaces the configuration of member `id` in one step, as an editor or a kubelet does.
+    pub(crate) fn edit(&self, id: usize, change: impl Fn(String) -> String) {
+        let file = self.members[id - 1].config();
+        let new = file.with_extension("new");
+        std::fs::write(&new, change(std::fs::read_to_string(file).unwrap())).unwrap();
+        std::fs::rename(new, file).unwrap();
+    }
+
+    /// Starts writers that reach the store of each member at these ports.
+    pub(crate) fn start_load(&self, ports: impl Iterator<Item = u16>) -> Load {
+        let file = |name: &str| self.folder.path().join("certs").join(name);
+        let store = Store {
+            cluster: "trio".to_owned(),
+            addresses: (1..)
+                .zip(ports.map(|port| format!("127.0.0.1:{port}")))
+                .collect(),
+            tls: TlsPaths {
+                ca: file("ca.pem"),
+                cert: file("client-alice.pem"),
+                key: file("client-alice-key.pem"),
+            },
+        };
+        Load::start(&store, "load").unwrap()
+    }
+
     /// Sends SIGHUP to member `id` and waits for its word about it.
     pub(crate) fn hang_up(&self, id: usize, word: &str) {
         let member = &self.members[id - 1];
@@ -254,6 +280,17 @@ pub(crate) fn make_certificates(folder: &Path) {
         let answer = regraft(&arguments);
         assert_eq!(answer.code, 0, "{}", answer.err);
     }
+}
+
+/// Stops the writers. Every write must have succeeded, and must be in the state.
+#[track_caller]
+pub(crate) fn assert_all_written(mut load: Load) {
+    let verdict = load.finish().unwrap();
+    let has_failed = verdict.phases.iter().any(|phase| phase.failed > 0);
+    assert!(
+        verdict.acknowledged() > 0 && verdict.lost() == 0 && !has_failed,
+        "{verdict:?}"
+    );
 }
 
 /// Waits until a log has these words.

@@ -226,8 +226,8 @@ pub(in crate::serve) async fn inspect(
 /// Every cluster, as the members that work in it see it.
 pub(in crate::serve) async fn clusters(member: &Member, view: &View) -> Vec<ClusterDocument> {
     let request = wire::ListRequest::default();
-    let reported =
-        tokio::time::timeout(PEERS_BOUND, clusters::clusters(member, view, &request)).await;
+    let bound = member.with_travel_time(PEERS_BOUND);
+    let reported = tokio::time::timeout(bound, clusters::clusters(member, view, &request)).await;
     reported.unwrap_or_else(|_| crate::serve::documents::clusters(view, member))
 }
 

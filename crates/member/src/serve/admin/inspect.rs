@@ -109,7 +109,8 @@ pub(in crate::serve) async fn count_pods(
         .map(|(row, holder)| async move {
             let key = TargetKey::new(&row.application, &row.cluster);
             let asking = answer(member, &key, holder, wire::InspectRequest::default());
-            if let Ok(Ok(tree)) = tokio::time::timeout(PODS_BOUND, asking).await
+            if let Ok(Ok(tree)) =
+                tokio::time::timeout(member.with_travel_time(PODS_BOUND), asking).await
                 && let Ok(tree) = serde_json::from_value(tree)
             {
                 row.count_pods(&tree);

@@ -3,13 +3,11 @@
 use super::{Clusters, named, place_of};
 use regraft_cluster::Prober;
 use regraft_config::Way;
-use regraft_model::id::ClusterName;
 
 impl Clusters {
     /// Tries the cluster that has these credentials in the member's configuration.
     pub(in crate::serve) async fn probe(&self, credentials: &str) -> Result<(), String> {
-        let access = self.configured.get(&ClusterName::from(credentials));
-        let access = access.ok_or_else(|| {
+        let access = self.access(credentials).ok_or_else(|| {
             format!("its configuration has no cluster credentials named `{credentials}`")
         })?;
         let prober = match access.way.clone() {
@@ -19,6 +17,6 @@ impl Clusters {
             }
         };
         let outcome = prober.probe().await;
-        outcome.map_err(|reason| named(&place_of(access).server, &reason))
+        outcome.map_err(|reason| named(&place_of(&access).server, &reason))
     }
 }

@@ -1,11 +1,13 @@
 //! Follows the state for `regraft-mirror`, and adds commits and links to its pictures.
 
 mod commits;
+use super::clusters::Configured;
 use super::documents;
 use super::live::Follower;
 use super::member::Member;
 use commits::Commits;
 use futures::FutureExt as _;
+use regraft_config::ClusterAccess;
 use regraft_mirror::{Facts, Links, Me, Writers, is_fresh};
 use regraft_model::id::{ClusterName, IncidentId};
 use regraft_model::incident::Phase;
@@ -33,15 +35,30 @@ struct Mirrors {
     led: bool,
 }
 
-/// Runs until it is dropped. Returns at once if no cluster has `mirror: true`.
+/// Runs until it is dropped. It starts over when the clusters with `mirror: true` change.
 pub(super) async fn run(member: Arc<Member>) {
-    let mirrored = member.config.clusters.iter().filter(|it| it.mirror);
-    let mirrored: BTreeSet<ClusterName> = mirrored.map(|it| it.name.clone()).collect();
-    if mirrored.is_empty() {
-        return;
+    let mut configured = member.clusters.configured();
+    loop {
+        let clusters = with_mirror(&configured.borrow());
+        tokio::select! {
+            () = keep(Arc::clone(&member), clusters.clone()), if !clusters.is_empty() => {}
+            _ = configured.wait_for(|configured| with_mirror(configured) != clusters) => {}
+        }
     }
+}
+
+fn with_mirror(configured: &Configured) -> Vec<ClusterAccess> {
+    configured
+        .values()
+        .filter(|access| access.mirror)
+        .cloned()
+        .collect()
+}
+
+async fn keep(member: Arc<Member>, clusters: Vec<ClusterAccess>) {
+    let mirrored: BTreeSet<ClusterName> = clusters.iter().map(|it| it.name.clone()).collect();
     let mut follower = follow(&member).await;
-    let mut mirrors = Mirrors::new(member);
+    let mut mirrors = Mirrors::new(member, clusters);
     let mut is_behind = true;
     loop {
         let began = clock::instant();
@@ -70,12 +87,12 @@ async fn follow(member: &Member) -> Follower {
 }
 
 impl Mirrors {
-    fn new(member: Arc<Member>) -> Self {
-        let (clusters, agents) = (&member.config.clusters, member.clusters.agents());
+    fn new(member: Arc<Member>, clusters: Vec<ClusterAccess>) -> Self {
+        let agents = member.clusters.agents();
         let metrics = member.metrics.clone();
         let count = move |cluster: &ClusterName, result: &str| metrics.mirrored(cluster, result);
         Self {
-            writers: Writers::new(clusters.clone(), agents.clone(), Arc::new(count)),
+            writers: Writers::new(clusters, agents.clone(), Arc::new(count)),
             member,
             commits: Commits::default(),
             unlinked: Vec::new(),

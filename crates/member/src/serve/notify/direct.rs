@@ -1,11 +1,14 @@
-//! Pages that a member sends by itself, because the state cannot carry them. Nothing records them, so nobody resolves them.
+//! Pages that a member sends by itself, because the state cannot carry them. No memo records them, so the leader never resolves them.
 
 use super::attempt::attempt;
 use regraft_config::MemberConfig;
 use regraft_model::time::Timestamp;
-use regraft_notify::{Due, MemberFault, Message, Receiver, Record, Topic, Words};
+use regraft_notify::{
+    Due, MemberFault, Message, Receiver, Record, Standing, Subject, Topic, Turn, Words,
+};
 use regraft_outbound::Retry;
 use regraft_process::clock;
+use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
@@ -36,10 +39,7 @@ pub(in crate::serve) async fn last_words(config: &MemberConfig, why: &str, next:
 
 /// Counts the hour for each receiver: a chat that takes the page must not silence a pager that missed it.
 async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &MemberFault) {
-    let paged = std::fs::read(file)
-        .ok()
-        .and_then(|it| serde_json::from_slice(&it).ok());
-    let mut paged: BTreeMap<String, Timestamp> = paged.unwrap_or_default();
+    let mut paged: BTreeMap<String, Timestamp> = read_record(file).unwrap_or_default();
     paged.retain(|_, at| (*at..at.plus(MemberFault::QUIET)).contains(&fault.seen_at));
     let due = receivers.iter().filter(|it| !paged.contains_key(&it.name));
     let due: Vec<&Receiver> = due.collect();
@@ -56,6 +56,11 @@ async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &Me
     }
 }
 
+/// A file in which this member has noted its own pages.
+pub(super) fn read_record<T: DeserializeOwned>(file: &Path) -> Option<T> {
+    serde_json::from_slice(&std::fs::read(file).ok()?).ok()
+}
+
 /// Sends a fault to those receivers whose routes take it now. Gives each of their names, and whether it may have the page.
 pub(super) async fn send(
     trio: &str,
@@ -68,16 +73,40 @@ pub(super) async fn send(
         severity: subject.severity,
         at: now,
     };
-    let record = Record::claiming(None, &Due::of(&subject), fault.seen_at);
-    let Some(mut message) = Message::of(trio, &record, &fault.words, now) else {
-        return Vec::new();
-    };
-    // Nobody sends it to Alertmanager again.
-    message.lasts = MemberFault::QUIET;
     let routed = receivers
         .into_iter()
         .filter(|it| it.routes.iter().any(|route| route.takes(topic)));
-    let sends: Vec<_> = routed
+    deliver_all(trio, routed.collect(), &subject, fault).await
+}
+
+/// Ends the page that these receivers got for a fault. Gives each of their names, and whether it may know.
+pub(super) async fn resolve(
+    trio: &str,
+    receivers: Vec<&Receiver>,
+    fault: &MemberFault,
+) -> Vec<(String, bool)> {
+    let subject = Subject {
+        standing: Standing::Over,
+        turn: Turn::Resolved,
+        ..fault.subject()
+    };
+    deliver_all(trio, receivers, &subject, fault).await
+}
+
+async fn deliver_all(
+    trio: &str,
+    receivers: Vec<&Receiver>,
+    subject: &Subject,
+    fault: &MemberFault,
+) -> Vec<(String, bool)> {
+    let record = Record::claiming(None, &Due::of(subject), fault.seen_at);
+    let Some(mut message) = Message::of(trio, &record, &fault.words, clock::now()) else {
+        return Vec::new();
+    };
+    // Alertmanager may never get it again.
+    message.lasts = MemberFault::QUIET;
+    let sends: Vec<_> = receivers
+        .into_iter()
         .map(|receiver| deliver(receiver, message.clone()))
         .collect();
     futures::future::join_all(sends).await

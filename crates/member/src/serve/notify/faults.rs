@@ -91,7 +91,11 @@ pub(super) async fn relay(member: Arc<Member>) {
 }
 
 /// Whether a receiver needs a fault that no memo carries. It gets it once, but Alertmanager would end the alert after an hour.
-fn is_due(delivered_at: Option<&mut Timestamp>, style: Style, seen_at: Timestamp) -> bool {
+pub(super) fn is_due(
+    delivered_at: Option<&mut Timestamp>,
+    style: Style,
+    seen_at: Timestamp,
+) -> bool {
     match delivered_at {
         Some(at) if style == Style::Alerts => seen_at.millis_since(*at) >= RENEW_MS,
         Some(at) => {

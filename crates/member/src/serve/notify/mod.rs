@@ -4,6 +4,7 @@
 //!  View ──────────────┬─> watch (leader) ─ Subjects ─> a lane for each receiver ─> attempt (a thread)
 //!  faults ─> memos ───┘                                   └─ ledger: memos of what it sent
 //!     └─ without a working state ─> direct ─> attempt
+//!  isolation: no majority ──────────┘
 //! ```
 //!
 //! Guarantees: only the leader sends what the state shows. A lane waits for no other. A page goes out even if no memo can be
@@ -12,6 +13,7 @@
 mod attempt;
 mod direct;
 mod faults;
+mod isolation;
 mod lane;
 mod ledger;
 
@@ -76,6 +78,10 @@ pub(super) fn start(member: &Arc<Member>, tasks: &TaskTracker, stop: &Cancellati
     tasks.spawn(
         stop.clone()
             .run_until_cancelled_owned(faults::relay(Arc::clone(member))),
+    );
+    tasks.spawn(
+        stop.clone()
+            .run_until_cancelled_owned(isolation::watch(Arc::clone(member))),
     );
     let (room, series) = (Arc::default(), member.metrics.of_notifications());
     for receiver in receivers {

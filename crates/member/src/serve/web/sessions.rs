@@ -85,7 +85,8 @@ impl Store for Member {
 
 /// If so, this member now has every acknowledged write.
 async fn reaches_majority(member: &Member) -> bool {
-    let answer = tokio::time::timeout(CATCH_UP_BOUND, member.replica.barrier()).await;
+    let bound = member.with_travel_time(CATCH_UP_BOUND);
+    let answer = tokio::time::timeout(bound, member.replica.barrier()).await;
     matches!(answer, Ok(Ok(_)))
 }
 

@@ -14,6 +14,7 @@ use super::refusal::Refusal;
 use super::{act, peers, read};
 use crate::serve::documents::{Asked, members};
 use crate::serve::member::Member;
+use crate::serve::reconfigure;
 use regraft_api::{Check, CheckResult, placement_checks};
 use regraft_state::view::View;
 use regraft_wire::admin::v1 as wire;
@@ -30,7 +31,9 @@ pub(super) async fn doctor(
 ) -> Result<wire::Document, Refusal> {
     if matches!(caller, Caller::Member(_)) {
         let view = crate::serve::state::view(&member.replica)?;
-        return read::document(member, &clusters::rights(member, &view).await);
+        let mut checks = clusters::rights(member, &view).await;
+        checks.extend(reconfigure::checks(member));
+        return read::document(member, &checks);
     }
     caller.operator(member, Subject::Fleet)?;
     let view = match act::fresh(member).await {
@@ -80,6 +83,7 @@ pub(super) async fn doctor(
         }
     }
     checks.extend(placement_checks(&members(&view, member, Asked::WithProof)));
+    checks.extend(reconfigure::checks(member));
     checks.extend(empty_lists::checks(member).await);
     checks.extend(super::sight::checks(&view, regraft_process::clock::now()));
     checks.extend(view.sicknesses().map(|sickness| {

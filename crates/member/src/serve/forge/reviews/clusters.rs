@@ -234,17 +234,13 @@ impl Run<'_> {
 
 impl Visit {
     async fn open(member: &Member, name: &ClusterName, credentials: &str) -> Result<Self, String> {
-        let access = member
-            .config
-            .clusters
-            .iter()
-            .find(|it| it.name.as_str() == credentials);
+        let access = member.clusters.access(credentials);
         let access =
             access.ok_or_else(|| format!("the leader has no credentials named `{credentials}`"))?;
         let hand = Hand::start(name, tokio::runtime::Handle::current())
             .map_err(|error| error.to_string())?;
         let ((sender, mut events), name) = (mpsc::channel(1), name.clone());
-        let cluster = match access.way.clone() {
+        let cluster = match access.way {
             Way::Kubeconfig(kubeconfig) => {
                 Cluster::start(regraft_cluster::Config { name, kubeconfig }, sender)
             }
