@@ -9,6 +9,18 @@ replicas: 3
 # `cluster` in the members' configuration. It is part of their certificates and their data.
 clusterId: regraft
 
+# One member in each of three clusters, with a release in each: docs/run/regions.md.
+regions:
+  # The three members, in a fixed order. A release runs those whose `cluster` is its `inCluster.name`.
+  members: []
+  #  - { cluster: eu-west, host: regraft-eu.example.com }   # `host` leads to the member's Service
+  #  - { cluster: us-east, host: regraft-us.example.com }
+  #  - { cluster: ap-south, host: 192.0.2.7, service: { annotations: {} } }   # merged into `service` below
+  # Each member's own Service, for the other members (7101, 7201) and for agents. It must pass TLS through.
+  service:
+    type: LoadBalancer
+    annotations: {}
+
 image:
   # The registry and name of the image. A packed chart refers to the image that was packed with it.
   repository: regraft
@@ -83,7 +95,11 @@ inCluster:
   name: in-cluster
   server: https://kubernetes.default.svc
 
-# Other clusters.
+# A Secret with a kubeconfig for each other cluster, under the cluster's name. It may be missing. With this or with `regions`,
+# the members take over changes to the Secret and to `clusters` without a restart: docs/run/clusters.md.
+kubeconfigSecret: ""
+
+# Other clusters. An entry takes precedence over a key of `kubeconfigSecret`.
 clusters: []
 #  - name: east
 #    kubeconfig: { secretName: east-kubeconfig, key: value }
@@ -251,6 +267,8 @@ webhook:
     annotations: {}
 # Listens on 7601 if a cluster has `agent: true`.
 agents:
+  # Also listens without such a cluster, so that the first one restarts no pod.
+  enabled: false
   service:
     type: ClusterIP
     annotations: {}
@@ -266,8 +284,10 @@ receive:
 
 networkPolicy:
   enabled: true
-  # Members always reach each other. Each other port takes a list of NetworkPolicy peers, or the word `anywhere`.
+  # The members of a release always reach each other. Each other port takes a list of NetworkPolicy peers, or the word `anywhere`.
   from:
+    # With `regions`: the addresses from which the other members' connections arrive, for 7101 and 7201.
+    members: []
     admin: []
     # `dashboard` and `metrics` each open 7301, which serves both, and with `dashboard.url` also 7302.
     dashboard: []

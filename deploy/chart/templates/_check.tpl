@@ -11,6 +11,7 @@ which is empty if the section is missing.
   {{- if or .Values.agent.addresses .Values.agent.secretName -}}
     {{- fail "`agent` is set, but `role` is member. Set role=agent to install an agent, or remove `agent`." -}}
   {{- end -}}
+  {{- include "regraft.checkRegions" . -}}
   {{- include "regraft.checkRepositories" . -}}
   {{- include "regraft.checkClusters" . -}}
   {{- include "regraft.checkCertificates" . -}}
@@ -45,6 +46,7 @@ which is empty if the section is missing.
 {{- range $value, $given := dict
   "repositories" .Values.repositories "clusters" .Values.clusters "extraConfig" .Values.extraConfig
   "awaitRestore" .Values.awaitRestore "store.enabled" .Values.store.enabled "receive.senders" .Values.receive.senders
+  "regions.members" (.Values.regions).members "kubeconfigSecret" .Values.kubeconfigSecret "agents.enabled" .Values.agents.enabled
   "serviceMonitor.enabled" .Values.serviceMonitor.enabled
   "prometheusRule.enabled" (.Values.prometheusRule).enabled "grafanaDashboard.enabled" (.Values.grafanaDashboard).enabled
   "dashboard" (or (include "regraft.dashboard" . | fromJson) ((.Values.dashboard).ingress).enabled)
@@ -87,7 +89,7 @@ which is empty if the section is missing.
   {{- fail "mirror.enabled is for the cluster that the pods run in, but inCluster.enabled is false. Set `mirror: true` in `clusters` instead." -}}
 {{- end -}}
 {{- $names := .Values.inCluster.enabled | ternary (list .Values.inCluster.name) list -}}
-{{- range .Values.clusters -}}
+{{- range include "regraft.otherClusters" . | fromJsonArray -}}
   {{- if has .name $names -}}
     {{- fail (printf "Two clusters have the name %s. Rename one; inCluster.name counts too." .name) -}}
   {{- end -}}
@@ -192,7 +194,7 @@ scale to 0, and claims outlive a release.
 {{- $name := include "regraft.fullname" . -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- $claims := dig "spec" "volumeClaimTemplates" list $set -}}
-{{- $claims = append $claims (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) -}}
+{{- $claims = append $claims (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s" (include "regraft.firstPod" .))) -}}
 {{- range $claims -}}
   {{- $marks := dig "metadata" "annotations" dict . -}}
   {{- range list (list "replicas" "regraft.dev/replicas") (list "clusterId" "regraft.dev/cluster-id") -}}

@@ -25,9 +25,9 @@ policies.yaml: |
   {{- merge (deepCopy .) (dict "apiVersion" "regraft.dev/v1alpha1") | toYaml | nindent 2 }}
   {{- end }}
 {{- end }}
-{{- range until (int .Values.replicas) }}
+{{- range include "regraft.ordinals" . | fromJsonArray }}
 {{ include "regraft.fullname" $ }}-{{ . }}.yaml: |
-  {{- include "regraft.memberFile" (list $ .) | nindent 2 }}
+  {{- include "regraft.memberFile" (list $ (int .)) | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -66,6 +66,12 @@ policies.yaml: |
   {{- end -}}
   {{- $_ := set $file "peers" $peers -}}
   {{- $_ := set $file.member "rejoin" true -}}
+{{- end -}}
+
+{{- with $values.kubeconfigSecret }}{{ $_ := set $file "kubeconfigDir" (printf "/secrets/%s" .) }}{{ end -}}
+{{- if ($values.regions).members -}}
+  {{- $_ := set $file "network" "regions" -}}
+  {{- $_ := set $file.member "runsIn" $values.inCluster.name -}}
 {{- end -}}
 
 {{- $pair := dict -}}
@@ -154,7 +160,7 @@ policies.yaml: |
   {{- if (.Values.mirror).enabled }}{{ $_ := set $own "mirror" true }}{{ end -}}
   {{- $all = append $all $own -}}
 {{- end -}}
-{{- range .Values.clusters -}}
+{{- range include "regraft.otherClusters" . | fromJsonArray -}}
   {{- $one := pick . "name" "context" "namespace" "mirror" -}}
   {{- if .agent }}{{ $_ := set $one "agent" true }}{{ end -}}
   {{- with .kubeconfig }}{{ $_ := set $one "kubeconfig" (printf "/secrets/%s/%s" .secretName (.key | default "value")) }}{{ end -}}
@@ -185,12 +191,12 @@ policies.yaml: |
 
 {{/* The Secrets to mount below /secrets, as a JSON list. */}}
 {{- define "regraft.secretNames" -}}
-{{- $names := concat (list .Values.agent.secretName) .Values.extraSecrets -}}
+{{- $names := concat (list .Values.agent.secretName .Values.kubeconfigSecret) .Values.extraSecrets -}}
 {{- range concat (.Values.repositories | default list) ((.Values.alongside).git | default list) -}}
   {{- $names = concat $names (list (dig "credentials" "secretName" "" .) .caSecretName (dig "webhook" "secretName" "" .)) -}}
   {{- $names = append $names (dig "forge" "secretName" "" .) -}}
 {{- end -}}
-{{- range .Values.clusters }}{{ $names = append $names (dig "kubeconfig" "secretName" "" .) }}{{ end -}}
+{{- range include "regraft.otherClusters" . | fromJsonArray }}{{ $names = append $names (dig "kubeconfig" "secretName" "" .) }}{{ end -}}
 {{- range .Values.receive.senders }}{{ $names = append $names .secretName }}{{ end -}}
 {{- with .Values.dashboard -}}
   {{- range append .tokens .oidc }}{{ $names = append $names .secretName }}{{ end -}}
@@ -200,4 +206,14 @@ policies.yaml: |
   {{- range until (int .Values.replicas) }}{{ $names = append $names (include "regraft.tlsSecretName" (list $ .)) }}{{ end -}}
 {{- end -}}
 {{- compact $names | uniq | sortAlpha | toJson -}}
+{{- end -}}
+
+{{/* Those of them that may be missing, as a JSON list: that of the kubeconfigs, and those of members in other clusters. */}}
+{{- define "regraft.optionalSecretNames" -}}
+{{- $names := list .Values.kubeconfigSecret -}}
+{{- if and (.Values.regions).members (not (include "regraft.makesCertificates" .)) -}}
+  {{- /* The pod's own is among them, so that the pods stay as they are when a member moves. */ -}}
+  {{- range until (int .Values.replicas) }}{{ $names = append $names (include "regraft.tlsSecretName" (list $ .)) }}{{ end -}}
+{{- end -}}
+{{- compact $names | toJson -}}
 {{- end -}}

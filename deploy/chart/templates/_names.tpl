@@ -48,11 +48,15 @@ labels:
   {{- include "regraft.labels" $root | nindent 2 }}
 {{- end -}}
 
-{{/* The address of a member's pod. Takes (list ROOT ORDINAL). */}}
+{{/* The address at which the other members reach a member. Takes (list ROOT ORDINAL). */}}
 {{- define "regraft.memberHost" -}}
 {{- $root := first . -}}
 {{- $name := include "regraft.fullname" $root -}}
+{{- if ($root.Values.regions).members -}}
+{{- (index $root.Values.regions.members (last .)).host -}}
+{{- else -}}
 {{- printf "%s-%d.%s-members.%s.svc.%s" $name (last .) $name $root.Release.Namespace $root.Values.clusterDomain -}}
+{{- end -}}
 {{- end -}}
 
 {{/* All names by which somebody reaches a member, as a JSON list. Takes (list ROOT ORDINAL). */}}
@@ -68,7 +72,7 @@ labels:
   {{- $short := printf "%s.%s.svc" . $root.Release.Namespace -}}
   {{- $hosts = concat $hosts (list (printf "%s.%s" $short $root.Values.clusterDomain) $short) -}}
 {{- end -}}
-{{- concat $hosts $root.Values.certificates.extraHosts | uniq | toJson -}}
+{{- concat $hosts (list (include "regraft.memberHost" .)) $root.Values.certificates.extraHosts | uniq | toJson -}}
 {{- end -}}
 
 {{/* The Secret with a member's certificate, unless the members make their own. Takes (list ROOT ORDINAL). */}}
@@ -90,6 +94,7 @@ labels:
   {{- if (.Values.dashboard).url }}{{ $_ := set $ports "dashboard" 7302 }}{{ end -}}
   {{- if .Values.store.enabled }}{{ $_ := set $ports "store" 7401 }}{{ end -}}
   {{- range .Values.repositories }}{{ if .webhook }}{{ $_ := set $ports "webhook" 7501 }}{{ end }}{{ end -}}
+  {{- if .Values.agents.enabled }}{{ $_ := set $ports "agents" 7601 }}{{ end -}}
   {{- range .Values.clusters }}{{ if .agent }}{{ $_ := set $ports "agents" 7601 }}{{ end }}{{ end -}}
   {{- if .Values.receive.senders }}{{ $_ := set $ports "receive" 4318 }}{{ end -}}
 {{- end -}}

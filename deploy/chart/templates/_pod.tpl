@@ -6,7 +6,7 @@ labels:
   {{- merge (include "regraft.selectorLabels" . | fromYaml) .Values.podLabels .Values.commonLabels | toYaml | nindent 2 }}
 {{- $annotations := deepCopy .Values.podAnnotations }}
 {{- if not .Values.plainManifests }}
-  {{- $_ := set $annotations "checksum/config" (include "regraft.files" . | sha256sum) }}
+  {{- $_ := set $annotations "checksum/config" (include "regraft.checksum" .) }}
 {{- end }}
 {{- if or .Values.extraContainers .Values.extraInitContainers }}
   {{- $_ := merge $annotations (dict "kubectl.kubernetes.io/default-container" "regraft") }}
@@ -113,12 +113,13 @@ terminationMessagePolicy: FallbackToLogsOnError
 {{- end -}}
 
 {{- define "regraft.volumes" -}}
+{{- $optional := include "regraft.optionalSecretNames" . | fromJsonArray -}}
 - name: config
   configMap: { name: {{ include "regraft.fullname" . }} }
 {{- range $index, $name := include "regraft.secretNames" . | fromJsonArray }}
 - name: secret-{{ $index }}
   {{- /* 288 is 0440: the pod reads the files through its fsGroup. */}}
-  secret: { secretName: {{ $name | quote }}, defaultMode: 288 }
+  secret: { secretName: {{ $name | quote }}, defaultMode: 288{{ if has $name $optional }}, optional: true{{ end }} }
 {{- end }}
 {{- with (.Values.caBundle).configMapName }}
 - name: ca-bundle

@@ -33,7 +33,8 @@ spec:
     secretName: {{ $name }}-ca-tls
 {{- end }}
 
-{{- range $ordinal := until (int .Values.replicas) }}
+{{- range include "regraft.ordinals" . | fromJsonArray }}
+{{- $ordinal := int . }}
 {{- $names := list (printf "%d.%s.member.regraft" (add1 $ordinal) $.Values.clusterId) }}
 {{- $addresses := list }}
 {{- /* Loopback serves `kubectl port-forward`. */}}

@@ -13,11 +13,14 @@
   {{- $between := list (dict "port" $ports.raft "protocol" "TCP") (dict "port" $ports.admin "protocol" "TCP") -}}
   {{- $ingress = append $ingress (dict "from" (list $own) "ports" $between) -}}
   {{- $egress = append $egress (dict "to" (list $own) "ports" $between) -}}
+  {{- /* A policy cannot select the other members by their host names. */ -}}
+  {{- if (.Values.regions).members }}{{ $egress = append $egress (dict "ports" $between) }}{{ end -}}
 {{- end -}}
 
+{{- $portsOf := dict "metrics" (list "http" "dashboard") "dashboard" (list "http" "dashboard") "members" (list "raft" "admin") -}}
 {{- range $name, $peers := $policy.from -}}
   {{- $open := list -}}
-  {{- range has $name (list "metrics" "dashboard") | ternary (list "http" "dashboard") (list $name) -}}
+  {{- range get $portsOf $name | default (list $name) -}}
     {{- with get $ports . }}{{ $open = append $open (dict "port" . "protocol" "TCP") }}{{ end -}}
   {{- end -}}
   {{- if and $open $peers -}}

@@ -10,6 +10,19 @@
 
 {{- include "regraft.service" (dict "root" . "suffix" "" "values" .Values.service "ports" (list "admin" "store")) }}
 
+{{- /* Members in other clusters must reach each member at its own address, also before it is ready. */}}
+{{- with $members := (.Values.regions).members }}
+{{- range include "regraft.ordinals" $ | fromJsonArray }}
+{{- $own := (index $members (int .)).service | default dict }}
+{{- include "regraft.service" (dict
+  "root" $ "suffix" (printf "-%s-member" .) "ports" (list "raft" "admin" "agents")
+  "values" (mustMergeOverwrite (deepCopy ($.Values.regions.service | default (dict "type" "LoadBalancer"))) $own)
+  "selector" (dict "statefulset.kubernetes.io/pod-name" (printf "%s-%s" (include "regraft.fullname" $) .))
+  "spec" (dict "publishNotReadyAddresses" true)
+) }}
+{{- end }}
+{{- end }}
+
 {{- /* No member is ready without a majority, but each still shows its last state. */}}
 {{- if $ports.dashboard }}
 {{- include "regraft.service" (dict
@@ -31,10 +44,10 @@
 {{- end }}
 
 {{- if $ports.receive }}
-{{- range until (int .Values.replicas) }}
+{{- range include "regraft.ordinals" . | fromJsonArray }}
 {{- include "regraft.service" (dict
-  "root" $ "suffix" (printf "-%d-receive" .) "values" $.Values.receive.service "ports" (list "receive")
-  "selector" (dict "statefulset.kubernetes.io/pod-name" (printf "%s-%d" (include "regraft.fullname" $) .))
+  "root" $ "suffix" (printf "-%s-receive" .) "values" $.Values.receive.service "ports" (list "receive")
+  "selector" (dict "statefulset.kubernetes.io/pod-name" (printf "%s-%s" (include "regraft.fullname" $) .))
 ) }}
 {{- end }}
 {{- end }}

@@ -2,12 +2,16 @@
 {{- include "regraft.check" . -}}
 {{- include "regraft.checkLive" . -}}
 {{- $name := include "regraft.fullname" . -}}
+{{- $ordinals := include "regraft.ordinals" . | fromJsonArray -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "regraft.metadata" (list . "") | nindent 2 }}
 spec:
-  replicas: {{ int .Values.replicas }}
+  replicas: {{ len $ordinals }}
+  {{- with first $ordinals | int }}
+  ordinals: { start: {{ . }} }
+  {{- end }}
   serviceName: {{ $name }}-members
   # No member is ready without a majority, so all must start together.
   podManagementPolicy: Parallel

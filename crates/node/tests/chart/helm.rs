@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// Files of values, by their path in the repository. Together they use every template.
-pub(crate) const VARIANTS: [&str; 17] = [
+pub(crate) const VARIANTS: [&str; 18] = [
     "deploy/chart/values.yaml",
     "deploy/manifests/values/three-members.yaml",
     "deploy/manifests/values/one-member.yaml",
@@ -17,6 +17,7 @@ pub(crate) const VARIANTS: [&str; 17] = [
     PEOPLE,
     "crates/node/tests/chart/values/alongside.yaml",
     GATEWAY,
+    REGIONS,
     RECIPES[0],
     RECIPES[1],
     RECIPES[2],
@@ -36,6 +37,7 @@ pub(crate) const RECIPES: [&str; 7] = [
     "crates/node/tests/chart/values/cloud/google-ingress.yaml",
 ];
 pub(crate) const GATEWAY: &str = "crates/node/tests/chart/values/gateway.yaml";
+pub(crate) const REGIONS: &str = "deploy/examples/three-regions.yaml";
 pub(crate) const AGENT: &str = "deploy/manifests/values/agent.yaml";
 pub(crate) const EVERYTHING: &str = "crates/node/tests/chart/values/everything.yaml";
 pub(crate) const OPERATORS: &str = "crates/node/tests/chart/values/operators.yaml";
@@ -114,7 +116,8 @@ impl Release {
             return Vec::new();
         };
         let name = set["metadata"]["name"].as_str().unwrap();
-        let pods = 0..set["spec"]["replicas"].as_u64().unwrap();
+        let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
+        let pods = first..first + set["spec"]["replicas"].as_u64().unwrap();
         pods.map(|pod| self.file(&format!("{name}-{pod}.yaml")))
             .collect()
     }

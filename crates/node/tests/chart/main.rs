@@ -15,5 +15,6 @@ mod patches;
 mod people;
 mod pods;
 mod refusals;
+mod regions;
 mod rights;
 mod running;

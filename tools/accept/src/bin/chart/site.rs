@@ -120,6 +120,16 @@ impl Site {
         Ok(pods.map(Pod::of).collect())
     }
 
+    /// The pod of the member with this ordinal.
+    pub(crate) fn member(&self, ordinal: usize) -> Result<Pod> {
+        let name = format!("regraft-{ordinal}");
+        let found = self
+            .pods(NAMESPACE)?
+            .into_iter()
+            .find(|pod| pod.name == name);
+        found.with_context(|| format!("there is no pod {name}"))
+    }
+
     /// The pods of a namespace, if there are exactly `count` and all are ready.
     pub(crate) fn ready_pods(&self, namespace: &str, count: usize) -> Result<Vec<Pod>> {
         let pods = self.pods(namespace)?;

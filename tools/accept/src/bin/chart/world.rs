@@ -19,8 +19,10 @@ pub(crate) const MEMBERS: usize = 3;
 pub(crate) const CLUSTER_ID: &str = "regraft";
 /// The ids of the members after an install or a restore, by the ordinals of their pods.
 pub(crate) const FIRST_IDS: [u64; MEMBERS] = [1, 2, 3];
+/// A member that rejoins adds this to its id.
+pub(crate) const REJOIN_STEP: u64 = 100;
 /// The chart's port for the store.
-const STORE_PORT: u16 = 7401;
+pub(crate) const STORE_PORT: u16 = 7401;
 
 pub(crate) struct World {
     pub(crate) site: Site,

@@ -4,11 +4,9 @@ use anyhow::{Context as _, Result, ensure};
 use regraft_accept::report::Report;
 use regraft_testbed::Stopwatch;
 
-use crate::site::{NAMESPACE, Pod, Site, until};
-use crate::world::{Release, World, require};
+use crate::site::{Pod, Site, until};
+use crate::world::{REJOIN_STEP, Release, World, require};
 
-/// A member that rejoins adds this to its id.
-const REJOIN_STEP: u64 = 100;
 /// The pod whose volume is lost. A careless bootstrap would let the first one start a new state alone.
 const FIRST: usize = 0;
 /// The pod whose node is lost.
@@ -46,7 +44,7 @@ pub(super) fn play(world: &mut World, release: &mut Release, report: &mut Report
 
 fn kill_process(world: &mut World, release: &mut Release, _: &mut Report) -> Result<()> {
     let (ordinal, _) = release.leader()?;
-    let old = pod(&world.site, ordinal)?;
+    let old = world.site.member(ordinal)?;
     let mut nodes = world.site.cluster.nodes().iter();
     let node = nodes.find(|node| node.name() == old.node);
     let container = old
@@ -60,7 +58,7 @@ fn kill_process(world: &mut World, release: &mut Release, _: &mut Report) -> Res
 
 fn delete_pod(world: &mut World, release: &mut Release, _: &mut Report) -> Result<()> {
     let (ordinal, _) = release.leader()?;
-    let old = pod(&world.site, ordinal)?;
+    let old = world.site.member(ordinal)?;
     world
         .site
         .kubectl(&format!("delete pod {} --force --grace-period=0", old.name))?;
@@ -70,7 +68,7 @@ fn delete_pod(world: &mut World, release: &mut Release, _: &mut Report) -> Resul
 /// A new node replaces the lost one, as in a cloud.
 fn kill_node(world: &mut World, release: &mut Release, report: &mut Report) -> Result<()> {
     let site = &mut world.site;
-    let old = pod(site, SECOND)?;
+    let old = site.member(SECOND)?;
     let id = release.ids[SECOND];
     site.kubectl(&format!("exec {} -- regraft members lead {id}", old.name))?;
     ensure!(release.leader()?.0 == SECOND, "member {id} does not lead");
@@ -83,7 +81,7 @@ fn kill_node(world: &mut World, release: &mut Release, report: &mut Report) -> R
     // Kubernetes removes the pods of a deleted node after about a minute.
     until("Kubernetes replaces the pod of the lost node", || {
         ensure!(
-            pod(site, SECOND)?.uid != old.uid,
+            site.member(SECOND)?.uid != old.uid,
             "the old pod is still there"
         );
         Ok(())
@@ -101,7 +99,7 @@ fn replace_volume(
     report: &mut Report,
     ordinal: usize,
 ) -> Result<()> {
-    let old = pod(site, ordinal)?;
+    let old = site.member(ordinal)?;
     let watch = Stopwatch::start();
     site.kubectl(&format!("delete pvc data-{} --wait=false", old.name))?;
     site.kubectl(&format!("delete pod {}", old.name))?;
@@ -118,20 +116,11 @@ fn replace_volume(
 /// The old container may still look ready for a moment.
 fn wait_replaced(site: &Site, ordinal: usize, old: &Pod) -> Result<()> {
     until("another container runs", || {
-        let new = pod(site, ordinal)?;
+        let new = site.member(ordinal)?;
         ensure!(
             new.container.is_some() && new.container != old.container,
             "{new:?}"
         );
         Ok(())
     })
-}
-
-fn pod(site: &Site, ordinal: usize) -> Result<Pod> {
-    let name = format!("regraft-{ordinal}");
-    let found = site
-        .pods(NAMESPACE)?
-        .into_iter()
-        .find(|pod| pod.name == name);
-    found.with_context(|| format!("there is no pod {name}"))
 }

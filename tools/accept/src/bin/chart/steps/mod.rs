@@ -6,6 +6,7 @@ mod heal;
 mod install;
 mod losses;
 mod manifests;
+mod regions;
 mod restore;
 mod upgrade;
 
@@ -28,6 +29,8 @@ pub(crate) enum Step {
     Restore,
     /// An agent manages a second cluster
     Agent,
+    /// The members move to three clusters under load; three releases are installed anew, and one cluster is lost
+    Regions,
     /// Certificates from Secrets are replaced while the pods run
     Certificates,
     /// One member from the plain manifests
@@ -43,6 +46,7 @@ impl Step {
             Self::Losses => with_release(world, report, losses::play),
             Self::Restore => with_release(world, report, restore::play),
             Self::Agent => with_release(world, report, agent::play),
+            Self::Regions => regions::play(world, report),
             Self::Certificates => certificates::play(world, report),
             Self::Manifests => manifests::play(world, report),
         }
