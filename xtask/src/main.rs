@@ -120,7 +120,7 @@ enum Command {
     Bench {
         #[command(subcommand)]
         what: Bench,
-        /// Which build is measured [default: release; of build, raft, failover, size and isotree always]
+        /// Which build is measured [default: release; of build, raft, failover, stability, size and isotree always]
         #[arg(long, value_enum, global = true)]
         profile: Option<Profile>,
     },
@@ -137,7 +137,7 @@ enum Command {
     },
     /// Torture three members of the replicated state: a load, real faults, and a verdict on what clients saw
     Torture {
-        /// Arguments of the trial, such as --minutes N, --seed S, --faults KIND,KIND, -o json; see --help after --
+        /// Arguments of the trial, such as --minutes N, --seed S, --faults KIND,KIND, --network regions, -o json; see --help after --
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
@@ -235,9 +235,15 @@ enum Bench {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
-    /// Leaders of both kinds are killed: how long no write is answered
+    /// Leaders of both kinds are killed: how long a write takes before, and how long none is answered after
     Failover {
-        /// Arguments of the trial, such as --rounds N, -o json
+        /// Arguments of the trial, such as --rounds N, --writes N, --network regions, -o json
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
+    /// Three members under writes: fails if the leader changes or a write fails
+    Stability {
+        /// Arguments of the trial, such as --minutes N, --network regions, -o json
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
@@ -453,6 +459,7 @@ fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Resul
         | Bench::Isotree { .. }
         | Bench::Raft { .. }
         | Bench::Failover { .. }
+        | Bench::Stability { .. }
         | Bench::Size { .. }
             if profile == Some(Profile::Dev) =>
         {
@@ -460,6 +467,7 @@ fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Resul
         }
         Bench::Raft { args } => return trial::bench(workspace, "bench", args),
         Bench::Failover { args } => return trial::bench(workspace, "failover", args),
+        Bench::Stability { args } => return trial::bench(workspace, "stability", args),
         Bench::Size { args } => return trial::bench(workspace, "size", args),
         Bench::Build => return bench_build(workspace),
         Bench::Isotree { rounds, output } => return forests::bench(workspace, *rounds, *output),

@@ -30,6 +30,8 @@ const AGAIN_MARK: &str = "again: ";
 const TOLD_EVERY: u64 = 100;
 /// More processes than cores help nobody.
 const JOBS_MAX: u64 = 64;
+/// A search of this many seeds is long enough to wait for the build that optimises the state machine.
+const OPTIMISED_SEEDS_MIN: u64 = 1_000;
 
 /// Which seeds.
 #[derive(Args)]
@@ -72,6 +74,9 @@ enum Said {
 }
 
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
+    if options.seeds >= OPTIMISED_SEEDS_MIN {
+        workspace.optimise();
+    }
     let prepared = bootstrap::prepare(workspace, Parts::Build)?;
     let program = test::program(workspace, &prepared, SUITE)?;
     let watch = Stopwatch::start();
@@ -100,7 +105,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
         }
         anyhow::Ok(sums)
     })?;
-    for line in summary(&sums).lines() {
+    for line in summary(&sums, &options.network).lines() {
         say::line(line);
     }
     say::line(&format!("took {}", human(watch.elapsed())));
@@ -242,7 +247,7 @@ fn total<'a>(sums: impl Iterator<Item = &'a Sum>) -> Sum {
 }
 
 /// For people.
-fn summary(sum: &Sum) -> String {
+fn summary(sum: &Sum, network: &str) -> String {
     let counts = |counts: &BTreeMap<String, u64>| {
         let counts = counts.iter().map(|(what, count)| format!("{what} {count}"));
         counts.collect::<Vec<_>>().join(", ")
@@ -265,7 +270,9 @@ fn summary(sum: &Sum) -> String {
         [] => lines.push("no seed is broken".to_owned()),
         broken => {
             for seed in broken {
-                lines.push(format!("broken: cargo xtask sim replica --seed {seed}"));
+                lines.push(format!(
+                    "broken: cargo xtask sim replica --network {network} --seed {seed}"
+                ));
             }
         }
     }
@@ -328,7 +335,7 @@ mod tests {
             ..Sum::default()
         };
         let check = |sums: &[Sum], expected: &str| {
-            assert_eq!(summary(&total(sums.iter())), expected);
+            assert_eq!(summary(&total(sums.iter()), "regions"), expected);
         };
         check(
             &[sum(100, &[])],
@@ -344,8 +351,8 @@ mod tests {
              clients: 0 answers, 0 sent again, 0 reads, 0 locks, 0 sessions lost\n\
              faults: cut 6, kill 2\n\
              members: added 4\n\
-             broken: cargo xtask sim replica --seed 7\n\
-             broken: cargo xtask sim replica --seed 120",
+             broken: cargo xtask sim replica --network regions --seed 7\n\
+             broken: cargo xtask sim replica --network regions --seed 120",
         );
     }
 }

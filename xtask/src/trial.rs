@@ -1,5 +1,5 @@
-//! `cargo xtask bench raft`, `failover` and `size`: three members of the replicated state beside three of etcd; `cargo xtask
-//! torture`: the same under a load and real faults. The trial's own words and exit code are passed on.
+//! `cargo xtask bench raft`, `failover` and `size`: three members of the replicated state beside three of etcd; `bench stability`:
+//! the same alone; `cargo xtask torture`: under a load and real faults. The trial's own words and exit code are passed on.
 
 use std::path::Path;
 use std::process::Command;

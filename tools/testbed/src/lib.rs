@@ -16,6 +16,7 @@
 //!          ├─ alongside      real Flux or real Argo CD for a control plane
 //!          ├─ Addon          the controllers of another project, for a control plane
 //!          ├─ Link           a network path that breaks or hangs; SmallDisk is a disk that fills up
+//!          ├─ wan            three sites, whose links delay and lose packets
 //!          ├─ Member         `regraft serve`, killed and restarted by pid
 //!          ├─ Installation   one or three members with their certificates, and a person's command line
 //!          └─ Fleet          all of them at once
@@ -68,6 +69,7 @@ pub mod realnode;
 mod spring;
 mod victoriametrics;
 pub mod wait;
+pub mod wan;
 mod webhook;
 
 pub use addon::Addon;

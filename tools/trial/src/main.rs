@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Both kinds are driven by the same clients over the same channels, in turn, on the same disk, so that a machine that is
-//! slow for a while is slow for both. Everything listens on loopback.
+//! slow for a while is slow for both. Everything listens on loopback, or in network namespaces of the run.
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -18,6 +18,7 @@
 mod bench;
 mod clock;
 mod member;
+mod network;
 mod torture;
 mod trio;
 
@@ -36,17 +37,16 @@ struct Cli {
 enum What {
     /// Beside three members of etcd, with the same load in turn
     Bench(bench::Options),
-    /// How long no write is answered after a leader is killed, beside etcd
+    /// How long a write takes, and how long none is answered after a leader is killed, beside etcd
     Failover(bench::failover::Options),
+    /// Whether the leader stays and every write succeeds
+    Stability(bench::stability::Options),
     /// A million records, then a large state: memory, disk, restarts, and a new member, beside etcd
     Size(bench::size::Options),
     /// Under a load and real faults: whether anything that was promised is broken
     Torture(torture::Options),
-    /// A slow way to a member, as a process of its own
-    #[command(hide = true)]
-    Delay(torture::delay::Options),
     /// One member's replicated state, without the rest of the product: what is tried, as a process of its own
-    Member(member::Options),
+    Member(Box<member::Options>),
 }
 
 fn main() -> ExitCode {
@@ -65,10 +65,10 @@ fn main() -> ExitCode {
         match cli.what {
             What::Bench(options) => bench::bench(&options).await,
             What::Failover(options) => bench::failover::failover(&options).await,
+            What::Stability(options) => bench::stability::stability(&options).await,
             What::Size(options) => bench::size::size(&options).await,
             What::Torture(options) => torture::torture(&options).await,
-            What::Delay(options) => torture::delay::run(options).await,
-            What::Member(options) => member::run(options).await,
+            What::Member(options) => member::run(*options).await,
         }
     });
     match outcome {

@@ -51,3 +51,14 @@ fn members_of_both_kinds_start_again_and_one_joins() {
     let join = &report[0]["join"];
     assert!(join["putsPerSMeanwhile"].as_f64().unwrap() > 0.0, "{join}");
 }
+
+#[test]
+fn both_kinds_are_timed_for_writes_and_for_a_failover() {
+    let report = report_of(&["failover", "--rounds=1", "--writes=5"]);
+    let rows = report.as_array().unwrap();
+    let counts: Vec<&Value> = rows.iter().map(|row| &row["count"]).collect();
+    assert_eq!(counts, [5, 5, 1, 1, 1], "{report}");
+    for row in rows {
+        assert!(row["ratio"].as_f64().unwrap() > 0.0, "{row}");
+    }
+}

@@ -184,6 +184,11 @@ pub(super) const CONDITIONS: &[Condition] = &[
         },
     },
     Condition {
+        tests: "testbed/lib::wan",
+        what: "the right to make a network namespace",
+        is_met: |_| may_unshare("--net true"),
+    },
+    Condition {
         tests: "node/scenarios::load::keda",
         what: "the right to make a network namespace",
         is_met: |_| may_unshare("--net true"),

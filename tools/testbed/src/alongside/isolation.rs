@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::process::{self, Program};
 
 /// A process has this variable if the testbed made its network namespace.
-pub(crate) const MARK: &str = "REGRAFT_OWN_NETWORK";
+pub const MARK: &str = "REGRAFT_OWN_NETWORK";
 /// A process has this variable if the testbed made its mount namespace.
 const OWN_MOUNTS: &str = "REGRAFT_OWN_MOUNTS";
 const SET_UP: &str = r#"PATH=$PATH:/usr/sbin ip link set lo up && NO_PROXY='*' exec "$0" "$@""#;
@@ -24,6 +24,17 @@ const MOUNT_TMPFS: &str = r#"mount -t tmpfs tmpfs "$TMPDIR" && exec "$0" "$@""#;
 /// `Start` without `unshare`.
 pub fn enter(deployer: Deployer) -> Result<(), Error> {
     if is_enough_for(deployer) {
+        return Ok(());
+    }
+    enter_namespace()
+}
+
+/// Replaces this process with the same command in a new network namespace, unless it has one. Call it first.
+///
+/// # Errors
+/// `Start` without `unshare`.
+pub fn enter_namespace() -> Result<(), Error> {
+    if has_namespace() {
         return Ok(());
     }
     let mut unshare = Command::new("unshare");

@@ -9,6 +9,7 @@ pub(crate) mod failover;
 mod load;
 mod report;
 pub(crate) mod size;
+pub(crate) mod stability;
 mod value;
 
 use std::time::Duration;
@@ -16,7 +17,7 @@ use std::time::Duration;
 use anyhow::Result;
 use regraft_testbed::{TestDir, end_cleanly_on_signals};
 
-use crate::trio::{Certificates, Kind, Trio};
+use crate::trio::{Certificates, Kind, Placement, Trio};
 use load::Load;
 pub(crate) use report::Output;
 use report::{Report, Row};
@@ -109,7 +110,7 @@ async fn measure(options: &Options, dir: &TestDir) -> Result<Report> {
     let certificates = Certificates::create(&dir.folder("certificates")?)?;
     let mut trios = Vec::new();
     for kind in Only::of(options.only, options.beside.into()) {
-        trios.push(Trio::start(kind, dir.path(), &certificates).await?);
+        trios.push(Trio::start(kind, &Placement::Loopback, dir.path(), &certificates).await?);
     }
     let time = Duration::from_secs(options.seconds);
     let mut rows = Vec::new();
@@ -127,4 +128,10 @@ async fn measure(options: &Options, dir: &TestDir) -> Result<Report> {
         }
     }
     Ok(Report::new(rows, &trios))
+}
+
+/// A percentile of sorted times, or 0 if there are none.
+fn percentile_ms(sorted: &[Duration], percent: usize) -> f64 {
+    let time = sorted.get(sorted.len() * percent / 100).or(sorted.last());
+    time.map_or(0.0, |time| time.as_secs_f64() * 1e3)
 }

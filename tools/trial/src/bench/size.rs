@@ -22,7 +22,7 @@ use super::report::data_bytes;
 use super::value::Values;
 use super::{Only, Output};
 use crate::clock;
-use crate::trio::{Certificates, Kind, Trio};
+use crate::trio::{Certificates, Kind, Placement, Trio};
 
 /// What keys begin with.
 const SMALL: &str = "small";
@@ -119,7 +119,9 @@ async fn measure(options: &Options, dir: &TestDir) -> Result<Vec<Figures>> {
         let folder = dir.folder(&kind.to_string())?;
         let trio = match kind {
             Kind::Regraft => Trio::start_hospitable(&folder, &certificates).await?,
-            Kind::Etcd | Kind::PlainEtcd => Trio::start(kind, &folder, &certificates).await?,
+            Kind::Etcd | Kind::PlainEtcd => {
+                Trio::start(kind, &Placement::Loopback, &folder, &certificates).await?
+            }
         };
         all.push(measure_one(options, trio).await?);
     }

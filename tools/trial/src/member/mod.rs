@@ -18,8 +18,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::clock;
+use crate::network::Network;
 use faults::Faults;
 
+/// A member logs this and the term, whenever it learns of a leader.
+pub(crate) const LEADER_MARK: &str = "leads in term ";
 /// How often it is tried to take another one in.
 const ADMIT_EVERY: Duration = Duration::from_millis(200);
 
@@ -53,6 +56,9 @@ pub(crate) struct Options {
     /// Its key
     #[arg(long)]
     key: PathBuf,
+    /// Which timeouts it uses
+    #[arg(long, value_enum, default_value_t = Network::Local)]
+    network: Network,
     /// Entries between two snapshots, a tenth of which stay in the log
     #[arg(long)]
     snapshot_every: Option<u64>,
@@ -94,7 +100,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         None => Arc::new(clock::wall_ms),
     };
     let log_disk = faults.map(|faults| -> LogDisk { Arc::new(move |disk| faults.above(disk)) });
-    let mut timings = Timings::default();
+    let mut timings = Timings::of(options.network.setting());
     if let Some(entries) = options.snapshot_every {
         timings.snapshot_every_entries = entries;
         timings.keep_entries = entries / 10;
@@ -128,6 +134,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         }
     };
     let admitting = stop.run_until_cancelled(admitting);
+    let logging = stop.run_until_cancelled(log_leaders(&replica));
     let mut terminate = signal(SignalKind::terminate())?;
     let told = async {
         let reason = tokio::select! {
@@ -137,7 +144,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         stop.cancel();
         reason
     };
-    let (served, reason, _) = tokio::join!(serving, told, admitting);
+    let (served, reason, ..) = tokio::join!(serving, told, admitting, logging);
     served?;
     replica.shutdown().await;
     match reason {
@@ -159,6 +166,26 @@ async fn admit(replica: &Replica, id: u64, address: String) {
             && change(MemberChange::Promote { id, replaces }).await
         {
             return tracing::info!(id, "it votes now");
+        }
+    }
+}
+
+/// Logs each term that has a leader.
+async fn log_leaders(replica: &Replica) {
+    let mut status = replica.watch_status();
+    let mut logged_term = None;
+    loop {
+        let (term, leader) = {
+            let status = status.borrow_and_update();
+            (status.term, status.leader)
+        };
+        if let Some(leader) = leader
+            && logged_term.replace(term) != Some(term)
+        {
+            tracing::info!("member {leader} {LEADER_MARK}{term}");
+        }
+        if status.changed().await.is_err() {
+            return;
         }
     }
 }

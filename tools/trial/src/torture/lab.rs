@@ -2,11 +2,10 @@
 //!
 //! ```text
 //! network and mounts of this process alone (unshare)
-//!   br0 10.77.0.254 ── clients                  FOLDER/disk-1.img ─ext4, loop─> FOLDER/disk-1
-//!    ├── to1 ── eth0 10.77.0.1  (netns m1)      FOLDER/disk-2.img ...
-//!    ├── to2 ── eth0 10.77.0.2  (netns m2)
-//!    └── to3 ── eth0 10.77.0.3  (netns m3)      nftables in each: whom it does not hear, whom it does not reach,
-//!                                               which packets are lost, which connections take a slow way
+//!   Wan ─┬─ clients, near every member          FOLDER/disk-1.img ─ext4, loop─> FOLDER/disk-1
+//!        ├─ site 1                              FOLDER/disk-2.img ...
+//!        ├─ site 2
+//!        └─ site 3      nftables at each site: whom it does not hear, whom it does not reach, which packets are lost
 //! ```
 //!
 //! Nothing of the machine's own network or mounts changes, so nothing has to be put back, however the run ends. Where the
@@ -16,32 +15,37 @@ use std::fs::File;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use regraft_testbed::Port;
+use regraft_testbed::alongside::isolation;
+use regraft_testbed::wan::Wan;
+use regraft_testbed::{Port, Program};
 use rustix::fs::FallocateFlags;
 
 use super::MEMBERS;
+use crate::network::{Network, site_of};
 
 /// What a process that was confined already is told.
 pub(super) const CONFINED: &str = "--confined";
-/// The clients' address.
-const CLIENTS: &str = "10.77.0.254";
 const RAFT_PORT: u16 = 7_202;
 const STORE_PORT: u16 = 7_203;
-/// Where the slow way to a port begins: this much above it.
-const SLOW_ABOVE: u16 = 100;
 /// Bytes of a member's disk: the log keeps some segments of 16 MiB, the state and its snapshots about as much again.
 const DISK_BYTES: u64 = 768 << 20;
 /// Left when a disk is filled: less than anything asks for at once.
 const LEFT_BYTES: u64 = 16 << 10;
 /// Tries to fill a disk: each takes what is left then.
 const FILL_TRIES: u32 = 40;
+/// The table of nftables that holds the cuts of a member.
+const TABLE: &str = "add table inet cut\n\
+    add chain inet cut in { type filter hook input priority 0; }\n\
+    add chain inet cut out { type filter hook output priority 0; }\n";
 
 /// What a run may use.
 pub(super) struct Lab {
-    /// Network and disks of its own, or not.
-    pub(super) confinement: Confinement,
+    pub(super) network: Network,
+    /// None without a network of its own.
+    wan: Option<Wan>,
     folder: PathBuf,
     ports: Vec<Port>,
     disks: Vec<Disk>,
@@ -94,23 +98,26 @@ pub(super) fn confine() -> Result<String> {
         .arg(program)
         .args(std::env::args_os().skip(1))
         .arg(CONFINED)
+        .env(isolation::MARK, "1")
         .exec();
     Err(error).context("start again with a network of its own")
 }
 
 impl Lab {
     /// Prepares it in `folder`.
-    pub(super) fn new(folder: &Path, confinement: Confinement) -> Result<Self> {
+    pub(super) fn new(folder: &Path, confinement: Confinement, network: Network) -> Result<Self> {
         let mut lab = Self {
-            confinement,
+            network,
+            wan: None,
             folder: folder.to_owned(),
             ports: Vec::new(),
             disks: Vec::new(),
         };
         match confinement {
             Confinement::Own => {
-                make_network()?;
+                lab.wan = Some(Wan::start(network.links())?);
                 for member in 1..=MEMBERS {
+                    lab.filter(member, TABLE)?;
                     lab.disks.push(Disk::mount(folder, member)?);
                 }
             }
@@ -125,9 +132,9 @@ impl Lab {
 
     /// The name or address that a member has in its certificate.
     pub(super) fn host(&self, member: u64) -> String {
-        match self.confinement {
-            Confinement::Own => format!("10.77.0.{member}"),
-            Confinement::Shared => "127.0.0.1".to_owned(),
+        match self.wan {
+            Some(_) => site_of(member).address().to_string(),
+            None => "127.0.0.1".to_owned(),
         }
     }
 
@@ -152,25 +159,27 @@ impl Lab {
         disk_folder(&self.folder, member).join("data")
     }
 
-    /// What a member's program is started by.
-    pub(super) fn prefix(&self, member: u64) -> Vec<String> {
-        match self.confinement {
-            Confinement::Own => vec![
-                "nsenter".to_owned(),
-                format!("--net=/run/netns/m{member}"),
-                "--".to_owned(),
-            ],
-            Confinement::Shared => vec![],
+    /// The same program, started in the network of a member.
+    pub(super) fn place(&self, member: u64, program: Program) -> Program {
+        match &self.wan {
+            Some(wan) => wan.at(site_of(member), program),
+            None => program,
         }
+    }
+
+    /// Fails if the links have stopped working.
+    pub(super) fn check(&self) -> Result<()> {
+        Ok(self.wan.as_ref().map_or(Ok(()), Wan::check)?)
     }
 
     /// Drops this traffic of a member, and no other.
     pub(super) fn cut(&self, member: u64, cuts: &[Cut]) -> Result<()> {
+        let interface = Wan::INTERFACE;
         let mut rules = String::from("flush table inet cut\n");
         for cut in cuts {
             let address = |party: &Party| match party {
                 Party::Member(other) => self.host(*other),
-                Party::Clients => CLIENTS.to_owned(),
+                Party::Clients => Wan::DRIVER.to_string(),
             };
             rules.push_str(&match cut {
                 Cut::From(party) => {
@@ -180,39 +189,31 @@ impl Lab {
                     format!("add rule inet cut out ip daddr {} drop\n", address(party))
                 }
                 Cut::Some(percent) => format!(
-                    "add rule inet cut in iifname eth0 numgen random mod 100 < {percent} drop\n\
-                     add rule inet cut out oifname eth0 numgen random mod 100 < {percent} drop\n"
+                    "add rule inet cut in iifname {interface} numgen random mod 100 < {percent} drop\n\
+                     add rule inet cut out oifname {interface} numgen random mod 100 < {percent} drop\n"
                 ),
             });
         }
-        filter(member, &rules)
+        self.filter(member, &rules)
     }
 
-    /// The slow ways to a member's ports, and where they lead.
-    pub(super) fn slow_ways(&self, member: u64) -> [String; 2] {
-        let host = self.host(member);
-        [RAFT_PORT, STORE_PORT].map(|port| format!("{host}:{}={host}:{port}", port + SLOW_ABOVE))
+    /// Delays every packet to and from a member by this much more than its links do.
+    pub(super) fn delay(&self, member: u64, by: Duration) -> Result<()> {
+        self.wan()?.set_extra_delay(site_of(member), by);
+        Ok(())
     }
 
-    /// Leads connections to a member by its slow ways, and breaks those that it has.
-    pub(super) fn lead_slowly(&self, member: u64) -> Result<()> {
-        let mut rules = String::from(
-            "flush table inet slow\n\
-             add rule inet slow old tcp flags rst accept\n",
-        );
-        for port in [RAFT_PORT, STORE_PORT] {
-            let slow = port + SLOW_ABOVE;
-            rules.push_str(&format!(
-                "add rule inet slow new iifname eth0 tcp dport {port} redirect to :{slow}\n\
-                 add rule inet slow old iifname eth0 tcp dport {port} reject with tcp reset\n"
-            ));
-        }
-        filter(member, &rules)
+    /// Has nftables read this in the network of a member.
+    fn filter(&self, member: u64, rules: &str) -> Result<()> {
+        let nft = Program::new("nft").args([rules]);
+        self.wan()?.at(site_of(member), nft).run()?;
+        Ok(())
     }
 
-    /// Leads connections to a member straight to it.
-    pub(super) fn lead_straight(&self, member: u64) -> Result<()> {
-        filter(member, "flush table inet slow\n")
+    fn wan(&self) -> Result<&Wan> {
+        self.wan
+            .as_ref()
+            .context("the run has no network of its own")
     }
 
     /// Fills a member's disk.
@@ -288,46 +289,6 @@ impl Drop for Disk {
         let _ = run(Command::new("umount").arg("--lazy").arg(&self.0));
         let _ = std::fs::remove_file(self.0.with_extension("img"));
     }
-}
-
-fn make_network() -> Result<()> {
-    // Names of networks are files there; the machine's own are not to be seen or touched.
-    run(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
-    ip("link set lo up")?;
-    ip("link add br0 type bridge")?;
-    ip(&format!("addr add {CLIENTS}/24 dev br0"))?;
-    ip("link set br0 up")?;
-    for member in 1..=MEMBERS {
-        ip(&format!("netns add m{member}"))?;
-        ip(&format!(
-            "link add to{member} type veth peer name eth0 netns m{member}"
-        ))?;
-        ip(&format!("link set to{member} master br0 up"))?;
-        ip(&format!(
-            "-n m{member} addr add 10.77.0.{member}/24 dev eth0"
-        ))?;
-        ip(&format!("-n m{member} link set lo up"))?;
-        ip(&format!("-n m{member} link set eth0 up"))?;
-        let table = "add table inet cut\n\
-             add chain inet cut in { type filter hook input priority 0; }\n\
-             add chain inet cut out { type filter hook output priority 0; }\n\
-             add table inet slow\n\
-             add chain inet slow new { type nat hook prerouting priority -100; }\n\
-             add chain inet slow old { type filter hook input priority 0; }\n";
-        filter(member, table)?;
-    }
-    Ok(())
-}
-
-fn ip(arguments: &str) -> Result<()> {
-    run(Command::new("ip").args(arguments.split(' ')))
-}
-
-/// Has nftables read this in the network of a member.
-fn filter(member: u64, rules: &str) -> Result<()> {
-    let mut command = Command::new("nsenter");
-    command.args([&format!("--net=/run/netns/m{member}"), "--", "nft"]);
-    run(command.arg(rules))
 }
 
 fn run(command: &mut Command) -> Result<()> {

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::Time;
 use super::members::Members;
 use crate::clock;
+use crate::network::Network;
 use crate::trio;
 
 /// Few enough that clients meet at them all the time.
@@ -39,6 +40,8 @@ const DEADLINE_MIN_MS: u64 = 500;
 const DEADLINE_MAX_MS: u64 = 8_000;
 /// Bytes behind a value's own name, so that the log moves on to new files.
 const PADDING_MAX: u64 = 6_000;
+/// The same between regions, where a connection may carry only 60 kB a second. With more, a follower never catches up.
+const REGIONS_PADDING_MAX: u64 = 1_000;
 /// How long most locks are held, milliseconds.
 const HOLD_MAX_MS: u64 = 200;
 /// How long some are held: long enough to see their sessions end.
@@ -80,12 +83,17 @@ impl Load {
         let stop = CancellationToken::new();
         let doing = Arc::new(Doing::default());
         let mut tasks = JoinSet::new();
+        let padding_max = match members.lab.network {
+            Network::Local => PADDING_MAX,
+            Network::Regions => REGIONS_PADDING_MAX,
+        };
         for number in 1..=clients {
             let one = One {
                 number,
                 client: client(members, Settings::default()),
                 time,
                 dice: Dice::new(seed ^ u64::from(number).wrapping_mul(0x9e37_79b9)),
+                padding_max,
                 done: 0,
                 known: BTreeMap::new(),
                 work: Work::default(),
@@ -150,6 +158,7 @@ struct One {
     client: Client,
     time: Time,
     dice: Dice,
+    padding_max: u64,
     done: u64,
     /// The newest revision of each key that it saw.
     known: BTreeMap<String, u64>,
@@ -202,7 +211,7 @@ impl One {
     async fn put(&mut self, session: &Session, key: String, expected: Option<u64>) {
         self.done += 1;
         let value = format!("{}-{}", self.number, self.done);
-        let padding = usize::try_from(self.dice.below(PADDING_MAX)).unwrap_or_default();
+        let padding = usize::try_from(self.dice.below(self.padding_max)).unwrap_or_default();
         let stored = format!("{value} {}", "x".repeat(padding));
         let begin_us = self.time.us();
         let done = match expected {

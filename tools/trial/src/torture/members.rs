@@ -16,6 +16,7 @@ use super::MEMBERS;
 use super::lab::{Cut, Lab};
 use crate::clock;
 use crate::member::faults::Faults;
+use crate::network::Network;
 use crate::trio::{self, Certificates};
 
 /// How long a member may take to tell its status.
@@ -34,8 +35,6 @@ pub(super) struct Members {
     certificates: Certificates,
     tls: Arc<Tls>,
     processes: Mutex<BTreeMap<u64, (Process, Instant)>>,
-    /// Who makes the way to a member slow.
-    slow_ways: Mutex<BTreeMap<u64, Process>>,
     /// What each does not hear or reach, by the fault that cut it.
     cuts: Mutex<BTreeMap<u64, Vec<(u32, Cut)>>>,
 }
@@ -59,7 +58,6 @@ impl Members {
             certificates,
             tls: Arc::new(tls),
             processes: Mutex::default(),
-            slow_ways: Mutex::default(),
             cuts: Mutex::default(),
         };
         for member in 1..=MEMBERS {
@@ -73,6 +71,15 @@ impl Members {
         (1..=MEMBERS)
             .map(|member| (member, self.lab.store(member)))
             .collect()
+    }
+
+    /// How many times as long as on a local network the faults last, and the members may take to recover.
+    pub(super) fn slowdown(&self) -> u32 {
+        match self.lab.network {
+            Network::Local => 1,
+            // An election takes four times as long, and so must a fault that is to cause one.
+            Network::Regions => 4,
+        }
     }
 
     pub(super) fn tls(&self) -> &Arc<Tls> {
@@ -98,7 +105,7 @@ impl Members {
     }
 
     fn program(&self, member: u64, tls: &TlsPaths) -> Result<Program> {
-        let mut words = vec!["member".to_owned()];
+        let mut words = vec!["member".to_owned(), self.lab.network.argument()];
         words.extend((1..=MEMBERS).map(|id| format!("--peer={id}={}", self.lab.raft(id))));
         words.extend([
             format!("--node-id={member}"),
@@ -114,17 +121,8 @@ impl Members {
                 self.folder.join(format!("faults-{member}")).display()
             ),
         ]);
-        self.beside(member, words)
-    }
-
-    /// This program with these arguments, in the network of a member.
-    fn beside(&self, member: u64, arguments: Vec<String>) -> Result<Program> {
-        let mut words = self.lab.prefix(member);
-        words.push(std::env::current_exe()?.display().to_string());
-        words.extend(arguments);
-        let mut words = words.into_iter();
-        let first = words.next().context("a program has a name")?;
-        Ok(Program::new(first).args(words))
+        let program = Program::new(std::env::current_exe()?).args(words);
+        Ok(self.lab.place(member, program))
     }
 
     /// Kills a member.
@@ -184,29 +182,6 @@ impl Members {
             cuts.retain(|(by, _)| *by != fault);
         }
         self.apply(&all)
-    }
-
-    /// Has all that is sent to a member, and its answers, arrive so much later.
-    pub(super) fn delay(&self, member: u64, by: Duration) -> Result<()> {
-        let mut slow_ways = lock(&self.slow_ways);
-        // One at a time has the ports.
-        drop(slow_ways.remove(&member));
-        let mut words = vec!["delay".to_owned(), format!("--by-ms={}", by.as_millis())];
-        words.extend(self.lab.slow_ways(member).map(|way| format!("--way={way}")));
-        let log = self.folder.join(format!("delay-{member}.log"));
-        let program = self.beside(member, words)?;
-        let process = Process::start(&format!("delay-{member}"), &program, &log)?;
-        slow_ways.insert(member, process);
-        self.lab.lead_slowly(member)
-    }
-
-    /// Has it arrive as before.
-    pub(super) fn hasten(&self, member: u64) -> Result<()> {
-        self.lab.lead_straight(member)?;
-        match lock(&self.slow_ways).remove(&member) {
-            Some(mut process) => Ok(process.check()?),
-            None => Ok(()),
-        }
     }
 
     fn apply(&self, all: &BTreeMap<u64, Vec<(u32, Cut)>>) -> Result<()> {

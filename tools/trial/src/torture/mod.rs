@@ -13,7 +13,6 @@
 //! - Assumptions: Linux. Faults of the network and of disk space need what root may.
 //! - Left out: damaged files (the log's own tests have them), members that come and go (the simulation has them).
 
-pub(crate) mod delay;
 mod fault;
 mod lab;
 mod load;
@@ -34,6 +33,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::bench::Output;
 use crate::clock;
+use crate::network::Network;
 use fault::{Blow, Kind, Schedule};
 use lab::{Confinement, Lab};
 use load::{Load, Work};
@@ -70,6 +70,9 @@ pub(crate) struct Options {
     /// Clients
     #[arg(long, default_value_t = 24, value_parser = clap::value_parser!(u32).range(1..=CLIENTS_MAX))]
     clients: u32,
+    /// The links between the members, and the members' timeouts
+    #[arg(long, value_enum, default_value_t = Network::Local)]
+    network: Network,
     /// Only these faults
     #[arg(long, value_enum, value_delimiter = ',')]
     faults: Vec<Kind>,
@@ -84,7 +87,7 @@ pub(crate) struct Options {
     confined: bool,
 }
 
-fn minutes(text: &str) -> Result<f64, String> {
+pub(crate) fn minutes(text: &str) -> Result<f64, String> {
     match text.parse() {
         Ok(minutes) if minutes > 0.0 && minutes <= MINUTES_MAX => Ok(minutes),
         _ => Err(format!("more than 0 and at most {MINUTES_MAX} are wanted")),
@@ -165,6 +168,9 @@ pub(crate) async fn torture(options: &Options) -> Result<()> {
         // Only comes back where it cannot be done.
         false => Some(lab::confine()?),
     };
+    if let (Some(reason), Network::Regions) = (&left_out, options.network) {
+        bail!("--network regions needs network namespaces: {reason}")
+    }
     let mut dir = TestDir::new("torture")?;
     let mut interrupted = signal(SignalKind::interrupt())?;
     let mut terminated = signal(SignalKind::terminate())?;
@@ -212,7 +218,7 @@ async fn run(options: &Options, dir: &mut TestDir, left_out: Option<String>) -> 
             skipped.len()
         ));
     }
-    let lab = Lab::new(dir.path(), confinement)?;
+    let lab = Lab::new(dir.path(), confinement, options.network)?;
     let members = Arc::new(Members::start(lab, dir.path())?);
     if let Err(ill) = until_served(&members).await {
         bail!("the members did not start: {ill:?}")
@@ -222,6 +228,7 @@ async fn run(options: &Options, dir: &mut TestDir, left_out: Option<String>) -> 
     let lasts = Duration::from_secs_f64(60.0 * options.minutes);
     let happened = suffer(&members, &load, time, lasts, Schedule::new(seed, kinds)).await?;
     let mut work = load.end().await?;
+    members.lab.check()?;
     let suffered_s = time.0.elapsed().as_secs_f64();
     if happened.stuck.is_none() {
         work.operations.extend(last_reads(&members, time).await?);
@@ -350,7 +357,8 @@ async fn recover(
     time: Time,
     happened: &mut Happened,
 ) -> Result<Result<(), String>> {
-    let Err(ill) = members.recovered(RECOVERY_BOUND).await else {
+    let bound = RECOVERY_BOUND * members.slowdown();
+    let Err(ill) = members.recovered(bound).await else {
         return Ok(Ok(()));
     };
     for (member, how) in ill {
@@ -359,7 +367,7 @@ async fn recover(
         members.kill(member);
         members.revive(member)?;
     }
-    let recovered = members.recovered(RECOVERY_BOUND).await;
+    let recovered = members.recovered(bound).await;
     Ok(recovered.map_err(|ill| format!("the members do not recover: {ill:?}")))
 }
 

@@ -68,7 +68,7 @@ pub(super) async fn strike(
     };
     let other = (member + dice.below(MEMBERS - 1)) % MEMBERS + 1;
     begin(members, number, &mut struck, other, &mut dice)?;
-    clock::rest(planned.lasts).await;
+    clock::rest(planned.lasts * members.slowdown()).await;
     end(members, number, &struck)?;
     struck.end_us = time.us();
     Ok(struck)
@@ -130,7 +130,7 @@ fn begin(
         Kind::Delay => {
             let by = DELAY_MIN_MS + dice.below(DELAY_MAX_MS - DELAY_MIN_MS);
             struck.how = format!("{by} ms");
-            members.delay(member, Duration::from_millis(by))?;
+            members.lab.delay(member, Duration::from_millis(by))?;
         }
         Kind::FullDisk => members.lab.fill(member)?,
         Kind::SlowSync => {
@@ -165,7 +165,7 @@ fn end(members: &Members, number: u32, struck: &Struck) -> Result<()> {
         | Kind::CutRequests
         | Kind::CutAnswers
         | Kind::Loss => members.mend(number),
-        Kind::Delay => members.hasten(member),
+        Kind::Delay => members.lab.delay(member, Duration::ZERO),
         Kind::FullDisk => members.lab.empty(member),
         Kind::SlowSync | Kind::FailSync => Ok(members.faults(member).set_disk(None)?),
         Kind::ClockJump => Ok(members.faults(member).set_clock(0)?),

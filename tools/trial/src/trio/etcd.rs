@@ -1,31 +1,35 @@
-//! Three members of etcd, as it comes: default durability, every write synced.
+//! Three members of etcd, as it comes: default durability, every write synced. Between regions, its timeouts are tuned.
 
 use std::path::Path;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use regraft_testbed::{Binary, Port, Program};
 use tonic::Request;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 
-use super::{Certificates, LOOPBACK, Plan};
+use super::{Certificates, Placement, Plan};
+use crate::network::Network;
 
 /// Seconds of the lease that a client's locks live in.
 const LEASE_S: i64 = 60;
+/// The election timeout in round trips, as etcd's tuning guide advises.
+const ELECTION_ROUND_TRIPS: u64 = 10;
 
 /// One for each port; without certificates they talk plainly.
 pub(super) fn plans(
+    placement: &Placement,
     folder: &Path,
     certificates: Option<&Certificates>,
     clients: &[Port],
     peers: &[Port],
 ) -> Result<Vec<Plan>> {
     let scheme = certificates.map_or("http", |_| "https");
-    let url = |port: &Port| format!("{scheme}://{LOOPBACK}:{}", port.number());
+    let url = |id, port: &Port| format!("{scheme}://{}", placement.address(id, port));
     let initial: Vec<String> = (1..)
         .zip(peers)
-        .map(|(id, port)| format!("m{id}={}", url(port)))
+        .map(|(id, port)| format!("m{id}={}", url(id, port)))
         .collect();
     let initial = initial.join(",");
     let mut plans = Vec::new();
@@ -34,19 +38,20 @@ pub(super) fn plans(
         let data = folder.join(&name);
         let mut program = Program::new(Binary::ControlPlane.path()?)
             .args(["etcd"])
+            .args(timeouts(placement.network()))
             .args([
                 format!("--name=m{id}"),
                 format!("--data-dir={}", data.display()),
-                format!("--listen-client-urls={}", url(client)),
-                format!("--advertise-client-urls={}", url(client)),
-                format!("--listen-peer-urls={}", url(peer)),
-                format!("--initial-advertise-peer-urls={}", url(peer)),
+                format!("--listen-client-urls={}", url(id, client)),
+                format!("--advertise-client-urls={}", url(id, client)),
+                format!("--listen-peer-urls={}", url(id, peer)),
+                format!("--initial-advertise-peer-urls={}", url(id, peer)),
                 format!("--initial-cluster={initial}"),
                 "--initial-cluster-token=trial".to_owned(),
                 "--log-level=warn".to_owned(),
             ]);
         if let Some(certificates) = certificates {
-            let tls = certificates.member(id, LOOPBACK)?;
+            let tls = certificates.member(id, &placement.host(id).to_string())?;
             for side in ["", "peer-"] {
                 program = program.args([
                     format!("--{side}cert-file={}", tls.cert.display()),
@@ -59,21 +64,52 @@ pub(super) fn plans(
         plans.push(Plan {
             log: folder.join(format!("{name}.log")),
             name,
-            program,
+            program: placement.program(id, program),
             folder: data,
-            address: ([127, 0, 0, 1], client.number()).into(),
+            address: placement.address(id, client),
         });
     }
     Ok(plans)
 }
 
+/// The defaults on loopback. Between regions, the heartbeat interval is the longest round trip.
+fn timeouts(network: Network) -> Vec<String> {
+    if network == Network::Local {
+        return Vec::new();
+    }
+    let round_trip_ms = network.links().round_trips_ms.into_iter().fold(0, u64::max);
+    vec![
+        format!("--heartbeat-interval={round_trip_ms}"),
+        format!(
+            "--election-timeout={}",
+            ELECTION_ROUND_TRIPS * round_trip_ms
+        ),
+    ]
+}
+
 /// Whether the member at the other end leads.
 pub(super) async fn leads(channel: Channel) -> Result<bool> {
-    let status: api::StatusResponse = Client::over(channel)
-        .call("/etcdserverpb.Maintenance/Status", api::Nothing {})
-        .await?;
+    let status = status(channel).await?;
     let me = status.header.map(|header| header.member_id);
     Ok(status.leader != 0 && me == Some(status.leader))
+}
+
+/// Asks the leader to hand over, and waits until it has.
+pub(super) async fn move_leader(leader: Channel, successor: Channel) -> Result<()> {
+    let header = status(successor).await?.header;
+    let request = api::MoveLeaderRequest {
+        target_id: header.context("a status without a header")?.member_id,
+    };
+    let _: api::Nothing = Client::over(leader)
+        .call("/etcdserverpb.Maintenance/MoveLeader", request)
+        .await?;
+    Ok(())
+}
+
+async fn status(channel: Channel) -> Result<api::StatusResponse> {
+    Client::over(channel)
+        .call("/etcdserverpb.Maintenance/Status", api::Nothing {})
+        .await
 }
 
 pub(crate) struct Client {
@@ -176,6 +212,12 @@ mod api {
         pub(super) header: Option<Header>,
         #[prost(uint64, tag = "4")]
         pub(super) leader: u64,
+    }
+
+    #[derive(Clone, PartialEq, prost::Message)]
+    pub(super) struct MoveLeaderRequest {
+        #[prost(uint64, tag = "1")]
+        pub(super) target_id: u64,
     }
 
     #[derive(Clone, PartialEq, prost::Message)]

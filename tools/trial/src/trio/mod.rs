@@ -1,6 +1,7 @@
 //! Three processes of one kind, and clients of them.
 
 mod etcd;
+mod placement;
 mod regraft;
 
 use std::fmt;
@@ -20,6 +21,7 @@ use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::clock;
+pub(crate) use placement::Placement;
 
 /// Members of each trio.
 const MEMBERS: usize = 3;
@@ -29,7 +31,6 @@ const PROGRAMS: usize = 32;
 const START_BOUND: Duration = Duration::from_secs(30);
 /// How often it is looked for.
 const LEADER_POLL: Duration = Duration::from_millis(20);
-const LOOPBACK: &str = "127.0.0.1";
 
 /// Whose members they are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,10 +41,6 @@ pub(crate) enum Kind {
     Etcd,
     /// Theirs, without TLS
     PlainEtcd,
-}
-
-impl Kind {
-    pub(crate) const BOTH: [Self; 2] = [Self::Regraft, Self::Etcd];
 }
 
 impl fmt::Display for Kind {
@@ -117,7 +114,7 @@ pub(crate) enum Client {
     Etcd(etcd::Client),
 }
 
-/// Certificates that both kinds take: members for 127.0.0.1, and programs.
+/// Certificates that both kinds take: of members and of programs.
 pub(crate) struct Certificates {
     authority: Authority,
     client: Files,
@@ -173,10 +170,11 @@ impl Trio {
     /// Starts three members in `folder` and waits until one leads.
     pub(crate) async fn start(
         kind: Kind,
+        placement: &Placement,
         folder: &Path,
         certificates: &Certificates,
     ) -> Result<Self> {
-        Self::launch(kind, folder, certificates, MEMBERS).await
+        Self::launch(kind, placement, folder, certificates, MEMBERS).await
     }
 
     /// Three members of ours that take a fourth in as soon as it is there: see [`Trio::join`].
@@ -184,11 +182,19 @@ impl Trio {
         folder: &Path,
         certificates: &Certificates,
     ) -> Result<Self> {
-        Self::launch(Kind::Regraft, folder, certificates, MEMBERS + 1).await
+        Self::launch(
+            Kind::Regraft,
+            &Placement::Loopback,
+            folder,
+            certificates,
+            MEMBERS + 1,
+        )
+        .await
     }
 
     async fn launch(
         kind: Kind,
+        placement: &Placement,
         folder: &Path,
         certificates: &Certificates,
         count: usize,
@@ -199,9 +205,9 @@ impl Trio {
         }
         let (clients, peers) = ports.split_at(count);
         let mut plans = match kind {
-            Kind::Regraft => regraft::plans(folder, certificates, clients, peers)?,
-            Kind::Etcd => etcd::plans(folder, Some(certificates), clients, peers)?,
-            Kind::PlainEtcd => etcd::plans(folder, None, clients, peers)?,
+            Kind::Regraft => regraft::plans(placement, folder, certificates, clients, peers)?,
+            Kind::Etcd => etcd::plans(placement, folder, Some(certificates), clients, peers)?,
+            Kind::PlainEtcd => etcd::plans(placement, folder, None, clients, peers)?,
         };
         let newcomer = plans.split_off(MEMBERS).pop();
         let tls: Result<Vec<Arc<Tls>>> = match kind {
@@ -251,7 +257,23 @@ impl Trio {
         }
     }
 
-    async fn find_leader(&self) -> Result<usize> {
+    /// The number of the member that led when it was last looked for.
+    pub(crate) fn leader_id(&self) -> u64 {
+        self.leader as u64 + 1
+    }
+
+    /// Makes this member of etcd the leader.
+    pub(crate) async fn move_etcd_leader(&mut self, to: usize) -> Result<()> {
+        if self.leader != to {
+            etcd::move_leader(self.connect().await?, self.connect_to(to).await?).await?;
+            self.wait_for_leader().await?;
+        }
+        anyhow::ensure!(self.leader == to, "etcd did not move its leader");
+        Ok(())
+    }
+
+    /// Asks the members which of them leads now.
+    pub(crate) async fn find_leader(&self) -> Result<usize> {
         for at in 0..self.members.len() {
             let channel = self.connect_to(at).await?;
             let leads = match self.kind {
@@ -284,6 +306,12 @@ impl Trio {
         }
     }
 
+    /// Clients of one member, each with its own connection.
+    pub(crate) async fn clients_of(&self, at: usize, count: usize) -> Result<Vec<Client>> {
+        let open = |_| async move { self.client(self.connect_to(at).await?).await };
+        futures::future::try_join_all((0..count).map(open)).await
+    }
+
     /// A client over this connection.
     pub(crate) async fn client(&self, channel: Channel) -> Result<Client> {
         Ok(match self.kind {
@@ -312,7 +340,7 @@ pub(crate) async fn connect(tls: &Arc<Tls>, address: SocketAddr) -> Result<Chann
 }
 
 impl Client {
-    /// Writes a value.
+    /// Writes a value. After an error or a timeout, the next write must be the same one.
     pub(crate) async fn put(&mut self, key: &[u8], value: &[u8]) -> Result<()> {
         match self {
             Self::Regraft(client) => client.put(key, value).await,

@@ -9,29 +9,29 @@ use regraft_wire::store::v1::change_response::Outcome;
 use regraft_wire::store::v1::store_client::StoreClient;
 use tonic::transport::Channel;
 
-use super::{Certificates, LOOPBACK, MEMBERS, Plan};
+use super::{Certificates, MEMBERS, Placement, Plan};
 
 /// Time to live of a client's session: longer than any round.
 const SESSION_TTL_MS: u64 = 60_000;
 
 /// One for each port; those from the fourth on are taken in by the first three when they are there.
 pub(super) fn plans(
+    placement: &Placement,
     folder: &Path,
     certificates: &Certificates,
     clients: &[Port],
     peers: &[Port],
 ) -> Result<Vec<Plan>> {
     let binary = std::env::current_exe()?;
-    let address = |port: &Port| format!("{LOOPBACK}:{}", port.number());
     let all: Vec<String> = (1..)
         .zip(peers)
-        .map(|(id, port)| format!("{id}={}", address(port)))
+        .map(|(id, port)| format!("{id}={}", placement.address(id, port)))
         .collect();
     let mut plans = Vec::new();
     for ((id, client), peer) in (1_u64..).zip(clients).zip(peers) {
         let name = format!("regraft-{id}");
         let data = folder.join(&name);
-        let tls = certificates.member(id, LOOPBACK)?;
+        let tls = certificates.member(id, &placement.host(id).to_string())?;
         let (known, later) = match plans.len() < MEMBERS {
             true => all.split_at(MEMBERS.min(all.len())),
             false => all.split_at(all.len()),
@@ -41,10 +41,11 @@ pub(super) fn plans(
             .args(known.iter().map(|peer| format!("--peer={peer}")))
             .args(later.iter().map(|peer| format!("--admit={peer}")))
             .args([
+                placement.network().argument(),
                 format!("--node-id={id}"),
                 format!("--data-dir={}", data.display()),
-                format!("--raft={}", address(peer)),
-                format!("--store={}", address(client)),
+                format!("--raft={}", placement.address(id, peer)),
+                format!("--store={}", placement.address(id, client)),
                 format!("--ca={}", tls.ca.display()),
                 format!("--cert={}", tls.cert.display()),
                 format!("--key={}", tls.key.display()),
@@ -52,9 +53,9 @@ pub(super) fn plans(
         plans.push(Plan {
             log: folder.join(format!("{name}.log")),
             name,
-            program,
+            program: placement.program(id, program),
             folder: data,
-            address: ([127, 0, 0, 1], client.number()).into(),
+            address: placement.address(id, client),
         });
     }
     Ok(plans)
@@ -81,6 +82,7 @@ pub(super) async fn leads(channel: Channel) -> Result<bool> {
 pub(crate) struct Client {
     client: StoreClient<Channel>,
     session: u64,
+    /// Of the last request that was answered. A session refuses a gap, so an unanswered request keeps its number.
     sequence: u64,
 }
 
@@ -106,7 +108,8 @@ impl Client {
             value: value.to_vec().into(),
             expected: None,
         };
-        changed(self.client.put(request).await?.into_inner())
+        let response = self.client.put(request).await?;
+        self.answered(response.into_inner())
     }
 
     pub(super) async fn get(&mut self, key: &[u8]) -> Result<usize> {
@@ -125,20 +128,26 @@ impl Client {
             scope: scope.clone(),
             ..store::AcquireRequest::default()
         };
-        changed(self.client.acquire(request).await?.into_inner())?;
+        let response = self.client.acquire(request).await?;
+        self.answered(response.into_inner())?;
         let request = store::ReleaseRequest {
             id: self.next(),
             scope,
         };
-        changed(self.client.release(request).await?.into_inner())
+        let response = self.client.release(request).await?;
+        self.answered(response.into_inner())
     }
 
-    fn next(&mut self) -> Option<store::RequestId> {
+    fn answered(&mut self, response: store::ChangeResponse) -> Result<()> {
         self.sequence += 1;
+        changed(response)
+    }
+
+    fn next(&self) -> Option<store::RequestId> {
         Some(store::RequestId {
             session: self.session,
             slot: 0,
-            sequence: self.sequence,
+            sequence: self.sequence + 1,
         })
     }
 }
