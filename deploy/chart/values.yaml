@@ -199,7 +199,7 @@ rbac:
   nodes: false
   # Deletes a node of Karpenter, or a Machine of Cluster API, once a person has approved that.
   replaceNodes: false
-  # Watches HorizontalPodAutoscalers and KEDA's ScaledObjects.
+  # Watches HorizontalPodAutoscalers and KEDA's ScaledObjects, and lists ResourceQuotas.
   scaling: true
   metrics:
     # Finds the metrics service, and reads metrics.k8s.io.

@@ -201,6 +201,12 @@ const fn for_class(class: SignalClass) -> Option<&'static str> {
         S::FailingBackend => {
             return Some("repair the backend, or shift its weight in the route to another backend");
         }
+        S::Failover => {
+            return Some(
+                "add pods in the remaining clusters; `regraft get failover` shows how many",
+            );
+        }
+        S::FailoverOver => return Some("remove the pods that were added for the lost cluster"),
         S::BackendRecovered => return Some("restore the backend's weight in the route"),
         S::OperationOver => return Some("delete the operation's file from `.regraft/operations/`"),
         _ => Cause::Unknown,

@@ -25,6 +25,7 @@ mod cluster;
 mod coverage;
 mod diff;
 mod failed_versions;
+mod failover;
 mod gate;
 mod history;
 mod incident;
@@ -76,6 +77,7 @@ pub use cluster::{
 pub use coverage::{Coverage, RepairLevel};
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
 pub use failed_versions::{FailedVersion, failed_versions, targets_with_failures};
+pub use failover::{FailoverAnswer, FailoverDocument, FailoverPeak};
 pub use gate::{Awaited, ClusterGate, GateDocument, GateQuery, GateResult};
 pub use history::{Arrival, FigureRow, HistoryDocument, ReleaseDocument, Releases};
 pub use incident::{

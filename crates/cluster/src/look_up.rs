@@ -1,4 +1,4 @@
-//! Reads for people: one whole object, the events of a namespace, and regraft's own rights. They need only the right to list.
+//! Reads for people: whole objects, the events of a namespace, and regraft's own rights. They need only the right to list.
 
 use crate::Cluster;
 use crate::error::Error;
@@ -36,6 +36,19 @@ impl Cluster {
             object.0["kind"] = json!(resource.api.kind);
             object
         }))
+    }
+
+    /// Passes each object of a kind in all namespaces to `take`; none if the server lacks the kind.
+    ///
+    /// # Errors
+    /// The cluster is not connected, or refuses.
+    pub async fn each_object(
+        &self,
+        group: &str,
+        kind: &str,
+        take: impl FnMut(Object),
+    ) -> Result<(), Error> {
+        crate::reader::each_object(&*self.link.connection()?, (group, kind), take).await
     }
 
     /// Whether regraft may use a verb on a resource in a namespace, as `kubectl auth can-i VERB RESOURCE.GROUP/SUBRESOURCE` says.
@@ -83,7 +96,7 @@ impl Cluster {
     }
 }
 
-fn take_items(list: &mut Value) -> Vec<Object> {
+pub(crate) fn take_items(list: &mut Value) -> Vec<Object> {
     match list.get_mut("items").map(Value::take) {
         Some(Value::Array(items)) => items
             .into_iter()

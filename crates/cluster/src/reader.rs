@@ -3,6 +3,7 @@
 use crate::access;
 use crate::connection::{Connection, KubeconfigSource};
 use crate::error::Error;
+use crate::look_up::take_items;
 use crate::preview::{self, Preview};
 use crate::request::{self, Effect, Ownership, escaped};
 use crate::route::Source;
@@ -11,13 +12,44 @@ use regraft_model::Object;
 use regraft_model::access::Access;
 use regraft_model::apply::{KindVersion, StagedObject};
 use regraft_model::object::FIELD_MANAGER;
-use serde_json::Value;
 use std::sync::Arc;
 
 /// Objects in one answer. An Application with its history can have 100 KiB.
 const PAGE_SIZE: usize = 250;
 /// Pages of one list: 100,000 objects.
 const MAX_PAGES: usize = 400;
+
+/// Lists a kind in all namespaces, one page at a time.
+pub(crate) async fn each_object(
+    connection: &Connection,
+    (group, kind): (&str, &str),
+    mut take: impl FnMut(Object),
+) -> Result<(), Error> {
+    let Some(resource) = connection.discovery.in_any_version(group, kind) else {
+        return Ok(());
+    };
+    let (version, plural) = (&resource.api.api_version, &resource.api.plural);
+    let (root, mut next) = (if group.is_empty() { "api" } else { "apis" }, String::new());
+    for _ in 0..MAX_PAGES {
+        let path = format!("/{root}/{version}/{plural}?limit={PAGE_SIZE}&continue={next}");
+        let mut page = connection.get(&path, plural).await?;
+        for mut object in take_items(&mut page) {
+            // The items of a built-in kind lack these.
+            object.0["apiVersion"] = version.as_str().into();
+            object.0["kind"] = kind.into();
+            take(object);
+        }
+        next = escaped(page["metadata"]["continue"].as_str().unwrap_or_default());
+        if next.is_empty() {
+            return Ok(());
+        }
+    }
+    Err(Error::Unreachable {
+        verb: Verb::Get.word(),
+        subject: plural.clone(),
+        reason: format!("the list has more than {MAX_PAGES} pages"),
+    })
+}
 
 /// One connection, with a person's rights.
 pub struct Reader(Connection);
@@ -32,27 +64,9 @@ impl Reader {
 
     /// The objects of a custom kind in all namespaces; none if the server lacks the kind.
     pub async fn list(&self, group: &str, kind: &str) -> Result<Vec<Object>, Error> {
-        let Some(resource) = self.0.discovery.in_any_version(group, kind) else {
-            return Ok(Vec::new());
-        };
-        let (version, plural) = (&resource.api.api_version, &resource.api.plural);
-        let (mut objects, mut next) = (Vec::new(), String::new());
-        for _ in 0..MAX_PAGES {
-            let path = format!("/apis/{version}/{plural}?limit={PAGE_SIZE}&continue={next}");
-            let mut page = self.0.get(&path, plural).await?;
-            if let Some(Value::Array(items)) = page.get_mut("items") {
-                objects.extend(items.drain(..).map(Object));
-            }
-            next = escaped(page["metadata"]["continue"].as_str().unwrap_or_default());
-            if next.is_empty() {
-                return Ok(objects);
-            }
-        }
-        Err(Error::Unreachable {
-            verb: Verb::Get.word(),
-            subject: plural.clone(),
-            reason: format!("the list has more than {MAX_PAGES} pages"),
-        })
+        let mut objects = Vec::new();
+        each_object(&self.0, (group, kind), |object| objects.push(object)).await?;
+        Ok(objects)
     }
 
     /// The live object with the kind, version and name of this one.

@@ -52,6 +52,8 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
     let mut fleet = fleet.clone();
     for application in fleet.applications.values_mut() {
         downgrade_policy(state, &mut application.policy);
+        // A member that falls back on this record must not apply other replicas.
+        application.suspend |= !std::mem::take(&mut application.overrides).is_empty();
     }
     remove_unknown_actions(state, &mut fleet);
     if state.supports(Feature::Impact) {
@@ -114,6 +116,7 @@ fn remove_unknown_actions(state: &MemberState, fleet: &mut Fleet) {
 pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
     if !state.supports(Feature::Intent) {
         policy.denials = Denials::default();
+        policy.scaling.failover = None;
     }
     if !state.supports(Feature::Serving) {
         policy.downgrades = Downgrades::default();

@@ -180,7 +180,7 @@ pub(crate) fn has_effect(plan: &Plan, rendered: &Rendered) -> bool {
     match plan.action.footprint() {
         Footprint::Files(rollback) => runs_on(&rollback.restored_inputs, rendered),
         Footprint::Value(change) => value_of(rendered, &change) == Some(change.to),
-        Footprint::Operation(_) => false,
+        Footprint::Operation(_) | Footprint::Counts(_) => false,
     }
 }
 

@@ -7,6 +7,7 @@ use crate::fleet::SILENT_MS;
 use crate::pull_requests::PullRequests;
 use crate::security::Journals;
 use regraft_model::apply::KindVersion;
+use regraft_model::finding::SyncState;
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Impact, ImpactKind};
 use regraft_model::operation::{Progress, Stage};
@@ -34,6 +35,8 @@ pub(crate) struct MemberState {
     pub(crate) pull_requests: PullRequests,
     /// Targets of all members that declare an object of another application.
     pub(crate) contesting: BTreeSet<TargetKey>,
+    /// Targets of all members whose cluster does not answer.
+    pub(crate) unreachable: BTreeSet<TargetKey>,
     /// Targets of all members that report rates of requests, or have lost them.
     measured: BTreeSet<(ClusterName, ApplicationName)>,
     /// Targets of all members with a failing service.
@@ -85,7 +88,12 @@ impl MemberState {
         let view = View::restore(pairs.iter().map(|(key, value)| (&key[..], &value[..])))?;
         let before = std::mem::replace(&mut self.view, view).assignments;
         self.applied = index;
-        (self.contesting, self.measured, self.troubled) = Default::default();
+        (
+            self.contesting,
+            self.measured,
+            self.troubled,
+            self.unreachable,
+        ) = Default::default();
         for target in Vec::from_iter(self.statuses.keys().cloned()) {
             self.index_status(&target);
         }
@@ -153,6 +161,11 @@ impl MemberState {
             status.filter(|status| has_rates(status) || status.has_had_metrics()),
         );
         include(
+            &mut self.unreachable,
+            target,
+            status.filter(|status| status.sync.state == SyncState::Unreachable),
+        );
+        include(
             &mut self.troubled,
             target,
             status.filter(|status| may_start_outage(status)),
@@ -162,6 +175,24 @@ impl MemberState {
             target,
             status.filter(|status| contests(status)),
         )
+    }
+
+    /// The clusters that do not answer and of which regraft sees no target, each with the time when it lost sight of the last.
+    pub(crate) fn lost_clusters(&self) -> BTreeMap<&ClusterName, Timestamp> {
+        let unreachable = self.unreachable.iter();
+        let mut lost =
+            BTreeMap::from_iter(unreachable.map(|target| (&target.cluster, Timestamp::default())));
+        for status in self.statuses.values() {
+            if status.is_seen() && status.sync.state != SyncState::Suspended {
+                lost.remove(&status.key.cluster);
+            } else if let Some(since) = lost
+                .get_mut(&status.key.cluster)
+                .filter(|_| status.applied.is_some())
+            {
+                *since = status.health_since.max(*since);
+            }
+        }
+        lost
     }
 
     /// Returns whether the new role calls for a full resync.

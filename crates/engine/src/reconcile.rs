@@ -105,7 +105,9 @@ impl TargetParts {
 
     /// Whether an apply, or a step of an operation, is under way.
     fn is_writing(&self) -> bool {
-        self.sync.rollout().is_applying || self.operate.is_acting()
+        self.sync.rollout().is_applying
+            || self.sync.held_counts.is_writing()
+            || self.operate.is_acting()
     }
 }
 

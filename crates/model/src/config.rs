@@ -12,6 +12,7 @@ use crate::link::Link;
 use crate::object::ObjectKey;
 use crate::operation::Operation;
 use crate::order::Order;
+use crate::overrides::Override;
 use crate::playbook::Playbook;
 use crate::problem::Location;
 use crate::time::Seconds;
@@ -236,9 +237,18 @@ pub struct Application {
     /// Its own links, before those of its policy; recorded since format 4.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
+    /// The replica counts of single clusters; recorded since format 6.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub overrides: BTreeMap<ClusterName, Override>,
 }
 
 impl Application {
+    /// Whether regraft scales each of its clusters alone. In a staged rollout, an edit of the manifests would be a release.
+    #[must_use]
+    pub fn scales_each_cluster(&self) -> bool {
+        !self.overrides.is_empty() || !self.order.partitions.is_empty()
+    }
+
     /// How another tool builds it, once this member knows that and may read its repository.
     #[must_use]
     pub fn recipe(&self) -> Option<&Recipe> {
@@ -486,6 +496,32 @@ pub struct Scaling {
     /// Scheduled scale-ups, independent of load.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub schedules: Vec<ScaleSchedule>,
+    /// Present if the remaining clusters get more pods when one is lost; recorded since format 6.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Failover>,
+}
+
+/// The clusters between which the users of an application move.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Failover {
+    /// Their names. A name that ends with `*` is a prefix.
+    pub clusters: Vec<String>,
+    /// How long a cluster must be lost before regraft scales the others. Default 30 s.
+    pub after: Seconds,
+}
+
+impl Failover {
+    /// Whether users move from and to this cluster.
+    #[must_use]
+    pub fn includes(&self, cluster: &ClusterName) -> bool {
+        self.clusters
+            .iter()
+            .any(|name| match name.strip_suffix('*') {
+                Some(prefix) => cluster.as_str().starts_with(prefix),
+                None => cluster.as_str() == name,
+            })
+    }
 }
 
 /// A scheduled scale-up, with the fields of KEDA's cron scaler.
@@ -529,6 +565,7 @@ impl Default for Scaling {
             cpu: 2,
             ahead: None,
             schedules: Vec::new(),
+            failover: None,
         }
     }
 }

@@ -51,6 +51,11 @@ pub const NO_BREAKER: Fact<String> = plain("noBreaker");
 /// The size that the volume has now, as a quantity of Kubernetes.
 pub const CAPACITY: Fact<String> = plain("capacity");
 
+// Lost clusters.
+
+/// The clusters whose users come to this one.
+pub const LOST: Fact<Vec<String>> = list("lost");
+
 // Nodes.
 
 /// Many nodes fail at once, and which ones.

@@ -377,6 +377,9 @@ pub struct TargetStatus {
     /// What it remembers of its sources; since format 6. It is absent only in a status of an older format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sight_record: Option<Box<crate::sight::SightRecord>>,
+    /// The plans of open incidents whose replica counts are in effect here, with ready pods; since format 6.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub rescaled: BTreeSet<crate::id::PlanId>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched

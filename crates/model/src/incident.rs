@@ -12,7 +12,7 @@ use crate::plan::{Answer, Delivery, GuardResult, Plan, Rejected};
 use crate::playbook::{Issue, Remedy, Rung};
 use crate::signal::{Signal, SignalClass};
 use crate::source::{Revision, TreeId};
-use crate::time::Timestamp;
+use crate::time::{Seconds, Timestamp};
 use crate::timeline::StepReason;
 use crate::words;
 use schemars::JsonSchema;
@@ -220,6 +220,12 @@ impl Incident {
         }))
     }
 
+    /// Whether one of its plans undoes an earlier one, which did not help.
+    #[must_use]
+    pub fn takes_back_rung(&self, plan: &Plan) -> bool {
+        !self.attempts.is_empty() && plan.action.remedy().is_none()
+    }
+
     /// Its rung on the escalation ladder.
     #[must_use]
     pub fn rung(&self) -> Rung {
@@ -381,6 +387,27 @@ impl Incident {
         status.map_or(is_overdue, |status| status.is_away(now))
     }
 
+    /// Whether it is the incident of an application, or its plan scales that application too.
+    #[must_use]
+    pub fn concerns(&self, application: &ApplicationName) -> bool {
+        let mut counts = self.plan.iter().flat_map(|plan| plan.action.counts());
+        self.application == *application
+            || counts.any(|count| count.target.application == *application)
+    }
+
+    /// Whether it is about to decide for all applications of a repository with this class of failover. No second one opens meanwhile.
+    #[must_use]
+    pub fn gathers(&self, repository: &RepositoryName, class: Class, now: Timestamp) -> bool {
+        class.is_failover()
+            && (self.class, &self.repository) == (class, repository)
+            && matches!(self.phase, Phase::Open | Phase::Planned | Phase::Locked)
+            && !self.is_observed()
+            && now < self.opened_at.plus(Self::MAX_GATHERING)
+    }
+
+    /// Longest time for which a failover keeps another from opening. It may wait for something that the other does not need.
+    pub const MAX_GATHERING: Seconds = Seconds(45);
+
     /// Whether it has not ended.
     pub fn is_open(&self) -> bool {
         self.phase != Phase::Ended
@@ -426,6 +453,12 @@ impl Class {
             Self::Failure(_) | Self::Request(_) => Some(Issue::BadRelease),
             Self::Signal(class) => class.issue(),
         }
+    }
+
+    /// Whether it is about the loss of a cluster.
+    #[must_use]
+    pub fn is_failover(self) -> bool {
+        self.signal().is_some_and(SignalClass::is_failover)
     }
 
     /// Its signal class, if it is a signal.

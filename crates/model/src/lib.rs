@@ -45,6 +45,7 @@ pub mod object;
 pub mod observation;
 pub mod operation;
 pub mod order;
+pub mod overrides;
 pub mod owner;
 pub mod ownership;
 pub mod packed;

@@ -18,12 +18,14 @@ use std::fmt;
 mod adjustment;
 mod bot;
 mod part;
+mod rescale;
 mod scale;
 mod setting;
 
 pub use adjustment::{Adjustment, MemoryLimit, Restart};
 pub use bot::BotRelease;
 pub use part::{MAX_NEW_BYTES, Part, Unmade, assemble};
+pub use rescale::{Count, FloorChange, Rescale};
 pub use scale::{Bound, Purpose, Scale, replicas_of};
 pub use setting::{Choice, Setting, TakeBack};
 
@@ -86,6 +88,8 @@ pub enum Action {
     Operate(Box<Operation>),
     /// Undo an earlier repair.
     TakeBack(TakeBack),
+    /// Run more or fewer pods in single clusters; known since format 6.
+    Rescale(Rescale),
 }
 
 /// The parameters of a rollback.
@@ -119,6 +123,8 @@ pub enum Footprint<'a> {
     Value(Adjustment),
     /// The file of an operation that it adds or removes, by the operation's name.
     Operation(&'a str),
+    /// Replica counts, in the manifests or in the Applications.
+    Counts(&'a [Count]),
 }
 
 impl Action {
@@ -128,6 +134,7 @@ impl Action {
         match self {
             Self::Rollback(rollback) => Footprint::Files(rollback),
             Self::Operate(operation) => Footprint::Operation(&operation.name),
+            Self::Rescale(rescale) => Footprint::Counts(&rescale.counts),
             Self::TakeBack(TakeBack {
                 files: Some(files), ..
             }) => Footprint::Files(files),
@@ -149,10 +156,7 @@ impl Action {
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Rollback(_) => "rollback",
-            Self::Scale(scale) if scale.is_ahead() && scale.to < scale.from => "scale back",
-            Self::Scale(scale) if scale.is_ahead() => "scale ahead",
-            Self::Scale(scale) if scale.to < scale.from => "scale down",
-            Self::Scale(_) => "scale up",
+            Self::Scale(_) | Self::Rescale(_) => self.scale().map_or("scale up", Scale::word),
             Self::Restart(_) => "restart",
             Self::MemoryLimit(_) => "raise memory limit",
             Self::Set(setting) => setting.remedy.plan_word(),
@@ -169,7 +173,8 @@ impl Action {
     pub fn remedy(&self) -> Option<Remedy> {
         match self {
             Self::Rollback(_) => Some(Remedy::RollbackDeployment),
-            Self::Scale(scale) => (scale.to > scale.from).then_some(Remedy::ScaleHorizontal),
+            Self::Scale(scale) => scale.is_raise().then_some(Remedy::ScaleHorizontal),
+            Self::Rescale(rescale) => rescale.is_raise().then_some(Remedy::ScaleHorizontal),
             Self::Restart(_) => Some(Remedy::RestartDeployment),
             Self::MemoryLimit(_) => Some(Remedy::IncreaseMemoryLimit),
             Self::Set(setting) => Some(setting.remedy),
@@ -187,13 +192,35 @@ impl Action {
         }
     }
 
-    /// The scaling that it performs, if any.
+    /// The first scaling that it performs, if any.
     #[must_use]
     pub fn scale(&self) -> Option<&Scale> {
-        match self {
+        self.scales().next()
+    }
+
+    /// All scalings that it performs.
+    pub fn scales(&self) -> impl Iterator<Item = &Scale> {
+        let shared = match self {
             Self::Scale(scale) => Some(scale),
             _ => None,
+        };
+        let counts = self.counts().iter();
+        shared.into_iter().chain(counts.map(|count| &count.scale))
+    }
+
+    /// The replica counts that it changes for single clusters.
+    #[must_use]
+    pub fn counts(&self) -> &[Count] {
+        match self {
+            Self::Rescale(rescale) => &rescale.counts,
+            _ => &[],
         }
+    }
+
+    /// Whether it answers the loss of a cluster, or takes such an answer back.
+    #[must_use]
+    pub fn is_failover(&self) -> bool {
+        matches!(self, Self::Rescale(rescale) if rescale.is_failover())
     }
 }
 

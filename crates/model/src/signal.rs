@@ -74,6 +74,10 @@ words! {
         FailingBackend => "FailingBackend",
         /// A backend whose weight regraft has moved is well again; since format 5.
         BackendRecovered => "BackendRecovered",
+        /// Another cluster is lost, and its users need more pods in this one; since format 6, as the next.
+        Failover => "Failover",
+        /// That cluster is back, or its users never came.
+        FailoverOver => "FailoverOver",
     }
 }
 
@@ -165,6 +169,8 @@ impl SignalClass {
             | Self::CertificateExpiry
             | Self::FailingBackend
             | Self::BackendRecovered
+            | Self::Failover
+            | Self::FailoverOver
             | Self::OperationOver => false,
         }
     }
@@ -197,6 +203,8 @@ impl SignalClass {
             | Self::Evicted
             | Self::StuckTerminating
             | Self::CertificateExpiry
+            | Self::Failover
+            | Self::FailoverOver
             | Self::OperationOver => return None,
         })
     }
@@ -210,10 +218,16 @@ impl SignalClass {
         )
     }
 
-    /// Whether it comes from a forecast or a schedule, and not from a fault.
+    /// Whether it is about expected load, and not about a fault of its workload.
     #[must_use]
     pub const fn is_ahead(self) -> bool {
-        matches!(self, Self::LoadAhead | Self::Scheduled | Self::AheadOver)
+        matches!(self, Self::LoadAhead | Self::Scheduled | Self::AheadOver) || self.is_failover()
+    }
+
+    /// Whether it is about the loss of another cluster. One incident then covers many applications.
+    #[must_use]
+    pub const fn is_failover(self) -> bool {
+        matches!(self, Self::Failover | Self::FailoverOver)
     }
 
     /// Whether the pods that regraft added are no longer needed.

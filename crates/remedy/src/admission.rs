@@ -5,15 +5,17 @@
 //! Guarantees: the guard passes only if every cluster in sight accepted every dry run. Any refusal or timeout stops that plan.
 //! If regraft cannot dry-run a write, the plan continues without the guard, and [`unchecked`] says so.
 
+use crate::actions::counts::in_cluster;
 use crate::case::Case;
 use crate::edit::diff_hash;
 use crate::guards::{away, is_away, is_seen, result, signals_of, status};
+use crate::history::find_object;
 use crate::revert::touched_objects;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection, Rehearsal};
 use regraft_model::apply::Act;
 use regraft_model::facts;
 use regraft_model::operation::{Incarnation, Operation, Task};
-use regraft_model::plan::{Action, Answer, Rejected};
+use regraft_model::plan::{Action, Answer, Count, Rejected};
 use regraft_model::text::counted;
 use regraft_model::{
     Application, ClusterName, Edit, Guard, GuardResult, Object, Plan, Seconds, Signal, TargetKey,
@@ -55,6 +57,7 @@ pub fn admission_request(case: &Case<'_>, plan: &Plan) -> Option<AdmissionReques
         }],
         // The undo of an operation has to be tried, whatever an admission policy says.
         Action::TakeBack(back) if back.removes_operation() => Vec::new(),
+        Action::Rescale(rescale) => of_counts(case, &rescale.counts),
         _ => of_manifests(case, plan).unwrap_or_default(),
     };
     // A dry run needs the right to write, which regraft lacks for the objects of other tools.
@@ -161,6 +164,31 @@ fn of_manifests(case: &Case<'_>, plan: &Plan) -> Option<Vec<Rehearsal>> {
         Some(theirs)
     });
     Some([own].into_iter().chain(others).collect())
+}
+
+/// The objects with their new counts. A cluster that waits for a commit has other objects than the head.
+fn of_counts(case: &Case<'_>, counts: &[Count]) -> Vec<Rehearsal> {
+    let rendered = manifests(case.application, &case.history.tip);
+    let of_cluster = |counts: &[Count]| {
+        let cluster = &counts[0].target.cluster;
+        let mut objects = BTreeMap::new();
+        for Count { scale, .. } in counts {
+            let key = scale.object();
+            let written = in_cluster(case.application, cluster, find_object(&rendered, key)?);
+            let object = objects.entry(key).or_insert_with(|| written.into_owned());
+            let spec = object.0.get_mut("spec")?.as_object_mut()?;
+            spec.insert(scale.bound.field(key).to_owned(), scale.to.into());
+        }
+        let is_held = status(case, cluster)?.is_held();
+        (!is_held).then(|| Rehearsal {
+            clusters: vec![cluster.clone()],
+            ..rehearsal(case, case.application, objects.into_values().collect())
+        })
+    };
+    counts
+        .chunk_by(|one, other| one.target == other.target)
+        .filter_map(of_cluster)
+        .collect()
 }
 
 fn rehearsal(case: &Case<'_>, application: &Application, mut objects: Vec<Object>) -> Rehearsal {

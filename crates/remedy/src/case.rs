@@ -12,7 +12,7 @@ use regraft_model::git::History;
 use regraft_model::plan::Rejected;
 use regraft_model::{
     Application, ApplicationName, Commit, Edit, Fleet, GuardResult, Incident, IncidentId, Plan,
-    PlanId, Revision, SourceTree, StepReason, TargetKey, Timestamp, TreeId,
+    PlanId, Revision, SourceFile, SourceTree, StepReason, TargetKey, Timestamp, TreeId,
 };
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +39,8 @@ pub struct Case<'a> {
     pub knows_troubles: bool,
     /// Whether every member keeps a plan's edits for a bot.
     pub knows_bots: bool,
+    /// The file of the Application at the head, if the repair may scale single clusters in it. Every member must know such a plan.
+    pub definition: Option<&'a SourceFile>,
     /// The status of every target in the fleet.
     pub statuses: &'a BTreeMap<TargetKey, TargetStatus>,
     /// All incidents that are known, also ended ones.

@@ -3,7 +3,7 @@
 use crate::actions::rollback;
 use crate::case::{Case, Decision};
 use crate::pipeline::held_back;
-use crate::{explain, guards, ladder, message, requested};
+use crate::{explain, failover, guards, ladder, message, requested};
 use regraft_model::Commit;
 
 /// Decides what to do about an incident now. The same case gives the same decision.
@@ -31,6 +31,7 @@ pub fn decide(case: &Case<'_>) -> Decision {
         return requested::decide(case, request, results);
     }
     match case.incident.class.signal() {
+        Some(class) if class.is_failover() => failover::decide(case, class, results),
         Some(class) => ladder::decide(case, class, results),
         None => rollback::decide(case, results),
     }

@@ -4,7 +4,7 @@ use crate::partial::text_after;
 use crate::splice::{assemble, blob_id};
 use data_encoding::HEXLOWER;
 use regraft_model::git::History;
-use regraft_model::plan::Action;
+use regraft_model::plan::{Action, Scale};
 use regraft_model::source::FileMode;
 use regraft_model::{ApplicationName, BlobId, Edit, ObjectKey, Plan, SourceFile, SourceTree};
 use sha2::{Digest, Sha256};
@@ -21,7 +21,8 @@ pub fn identity(plan: &Plan) -> String {
     match &plan.action {
         Action::Rollback(_) => fingerprint(&plan.edits),
         // This scale-up recurs daily, and a veto covers only that day.
-        Action::Scale(scale) if scale.is_ahead() => {
+        // Likewise, the veto of a failover covers one loss.
+        action if action.is_failover() || action.scale().is_some_and(Scale::is_ahead) => {
             let incident = &plan.incident;
             HEXLOWER.encode(&Sha256::digest(format!("regraft scale ahead 1 {incident}")))
         }
@@ -32,7 +33,8 @@ pub fn identity(plan: &Plan) -> String {
 pub(crate) fn adjustment_identity(application: &ApplicationName, action: &Action) -> String {
     let text = match action {
         Action::Rollback(_) => "regraft rollback".to_owned(),
-        Action::Scale(scale) => {
+        Action::Scale(_) | Action::Rescale(_) => {
+            let scale = action.scale().cloned().unwrap_or_default();
             let direction = if scale.to < scale.from { "down" } else { "up" };
             let (object, from) = (scale.object(), scale.from);
             format!("regraft scale 1 {application} {object} {direction} from {from}")

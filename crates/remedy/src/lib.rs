@@ -24,6 +24,7 @@ mod disposition;
 mod downgrade;
 mod edit;
 mod explain;
+mod failover;
 mod git_host;
 mod guards;
 mod hindsight;
@@ -57,8 +58,9 @@ mod trial;
 mod version_marks;
 mod wait;
 
+pub use actions::counts::{floor_of, has_floor, in_cluster};
 pub use actions::leak::before_leak;
-pub use actions::raised::{Raised, raised};
+pub use actions::raised::{Raised, before_failover, raised, raised_in};
 pub use actions::scale::most;
 pub use actions::{IfSignalLasts, Spec, Verb, advice, is_due, spec};
 pub use admission::{Admission, Admissions, admission_request};
@@ -75,6 +77,7 @@ pub use explain::{
     evidence_against_proposal, is_covered, is_failure_over, is_repaired_by, last_working,
     may_start_outage, next_action, outages, outages_in, people_know, recovery, suspects,
 };
+pub use failover::{Part, join};
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{
     CHANGED_OUTSIDE_GIT, HOOK_FAILED, boundaries_around, dangers, is_unwanted, limit_ends_at,

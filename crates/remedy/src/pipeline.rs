@@ -12,7 +12,7 @@ use crate::check::{Violation, check};
 use crate::edit::diff_hash;
 use crate::history::{InputHistory, digests};
 use crate::revert::Revert;
-use crate::set::{set_all, set_built};
+use crate::set::{set_all, set_built, set_floors};
 use crate::{bots, chart_version, guards, ladder, message, operation};
 use regraft_model::plan::{Action, Adjustment, Answer, Delivery, Rejected, Rollback};
 use regraft_model::{ApplicationName, Edit, Guard, GuardResult, Mode, Plan, Timestamp};
@@ -87,6 +87,9 @@ impl<'a> Change<'a> {
             Action::Operate(operation) => vec![operation::addition(case, operation)?],
             Action::TakeBack(back) if back.removes_operation() => {
                 vec![operation::removal(case, back)?]
+            }
+            Action::Rescale(rescale) if case.application.deployer.is_none() => {
+                set_floors(case, &rescale.counts)?
             }
             action => set_values(case, action)?,
         };
@@ -206,6 +209,8 @@ pub(crate) fn plan(case: &Case<'_>, change: Change<'_>, mut results: Vec<GuardRe
         plan.message = message::rollback::write(case, revert, &plan);
     } else if let Some(message) = operation::message::write(case, &plan) {
         plan.message = message;
+    } else if plan.action.is_failover() {
+        plan.message = message::counts::write(case, &plan);
     } else if let Some(class) = case.incident.class.signal() {
         plan.message = message::values::write(case, class, &plan);
     } else {
@@ -255,7 +260,7 @@ fn checked(case: &Case<'_>, revert: &Revert<'_>, plan: Plan) -> Decision {
     }
 }
 
-fn delivery(
+pub(crate) fn delivery(
     case: &Case<'_>,
     results: &[GuardResult],
     diff_hash: &str,

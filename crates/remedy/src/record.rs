@@ -15,6 +15,7 @@ use crate::trial::{Trial, TrialRequest, Trials};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::plan::{Action, Rejected};
+use regraft_model::source::{FileMode, SourceFile};
 use regraft_model::{
     Application, ApplicationName, Fleet, GuardResult, Incident, Phase, Plan, Revision, Seconds,
     Timestamp, TreeId,
@@ -50,6 +51,8 @@ pub struct Record {
     knows_troubles: bool,
     #[serde(default)]
     knows_bots: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    definition: Option<(FileMode, String)>,
     statuses: Vec<TargetStatus>,
     incidents: Vec<Incident>,
     vetoes: BTreeSet<String>,
@@ -151,6 +154,12 @@ impl Record {
         ))
     }
 
+    fn definition(&self) -> Option<SourceFile> {
+        let (mode, text) = self.definition.clone()?;
+        let (blob, bytes) = (crate::blob_id(text.as_bytes()), text.into_bytes());
+        Some(SourceFile { blob, mode, bytes })
+    }
+
     fn with(case: &Case<'_>, decided: Decided, scope: Scope) -> Self {
         let concerned = concerned(case);
         let is_whole = |name: &ApplicationName| scope == Scope::All || concerned.contains(name);
@@ -186,6 +195,9 @@ impl Record {
             basis: case.basis,
             knows_troubles: case.knows_troubles,
             knows_bots: case.knows_bots,
+            definition: case
+                .definition
+                .and_then(|file| Some((file.mode, String::from_utf8(file.bytes.clone()).ok()?))),
             statuses: statuses.cloned().collect(),
             incidents,
             vetoes: case.vetoes.clone(),
@@ -218,6 +230,7 @@ impl Record {
             basis: self.basis,
             knows_troubles: self.knows_troubles,
             knows_bots: self.knows_bots,
+            definition: self.definition().as_ref(),
             statuses: &statuses.collect(),
             incidents: &self.incidents.iter().collect::<Vec<_>>(),
             vetoes: &self.vetoes,

@@ -62,11 +62,9 @@ impl<'a> Reader<'a> {
         path: &'n str,
         known: &[&str],
     ) -> Option<Fields<'n>> {
-        let Content::Map(entries) = &node.content else {
-            self.wrong_type(node, path, "a map");
-            return None;
-        };
-        for (key, _) in entries
+        let fields = self.any_fields(node, path)?;
+        for (key, _) in fields
+            .entries
             .iter()
             .filter(|(key, _)| !known.contains(&key.text.as_str()))
             .take(MAX_PROBLEMS)
@@ -82,6 +80,15 @@ impl<'a> Reader<'a> {
                 format!("known fields: {}", known.join(", ")),
             );
         }
+        Some(fields)
+    }
+
+    /// The fields of a map whose keys people choose.
+    pub(crate) fn any_fields<'n>(&mut self, node: &'n Node, path: &'n str) -> Option<Fields<'n>> {
+        let Content::Map(entries) = &node.content else {
+            self.wrong_type(node, path, "a map");
+            return None;
+        };
         Some(Fields {
             path,
             at: node.at,
@@ -345,6 +352,13 @@ impl<'a> Fields<'a> {
             .find(|(key, _)| key.text == name)
             .map(|(_, node)| node)
             .filter(|node| node.content != Content::Null)
+    }
+
+    /// The keys, each with its position.
+    pub(crate) fn keys(&self) -> impl ExactSizeIterator<Item = (&'a str, Position)> + use<'a> {
+        self.entries
+            .iter()
+            .map(|(key, _)| (key.text.as_str(), key.at))
     }
 
     /// Whether the key is written, with a value or without.

@@ -42,6 +42,7 @@ mod object;
 mod operation;
 mod options;
 mod order;
+mod overrides;
 mod playbook;
 mod policy;
 pub mod reference;

@@ -407,6 +407,8 @@ impl Render {
                 .extend(self.found.iter().filter_map(check_marks));
         }
         self.problems.extend(strays(application, &self.found));
+        self.problems
+            .extend(crate::overrides::strays(application, &self.found));
         let mut scopes = KindScopes::default();
         for rendered in &self.found {
             scopes.register_crd(&rendered.object);

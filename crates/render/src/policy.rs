@@ -1,9 +1,9 @@
 //! `Policy`: when and how much healing may act.
 
 use crate::alerts::alerts;
-use crate::fields::{Fields, Reader};
+use crate::fields::{Fields, Reader, excerpt};
 use regraft_model::Seconds;
-use regraft_model::config::{Mode, Policy};
+use regraft_model::config::{Failover, Mode, Policy};
 
 /// Longest duration in a policy: nobody waits longer.
 const LONGEST: Seconds = Seconds(30 * 86_400);
@@ -11,6 +11,9 @@ const LONGEST: Seconds = Seconds(30 * 86_400);
 const AHEAD_MAX: Seconds = Seconds(7200);
 /// Shortest lease: it has to survive a change of the Raft leader (about 1.5 s) with room to renew.
 const SHORTEST_LEASE: Seconds = Seconds(5);
+
+/// A cluster that reconnects is back sooner.
+const FAILOVER_AFTER: Seconds = Seconds(30);
 
 /// Reads `spec` with its defaults, and the mode if it sets one.
 pub(crate) fn policy(
@@ -27,6 +30,7 @@ pub(crate) fn policy(
     let ahead = reader.duration(spec, "scaleAhead", Seconds(0)..=AHEAD_MAX);
     policy.scaling.ahead = ahead.filter(|span| span.0 > 0);
     policy.scaling.schedules = crate::schedule::schedules(reader, spec);
+    policy.scaling.failover = failover(reader, spec, policy.scaling.limit);
     policy.partial_failure = reader.word(spec, "partialFailure").unwrap_or_default();
     policy.downgrades = reader.word(spec, "downgrades").unwrap_or_default();
     policy.denials = reader.word(spec, "denials").unwrap_or_default();
@@ -40,6 +44,51 @@ pub(crate) fn policy(
     policy.links = crate::links::links(reader, spec);
     let mode = reader.word(spec, "mode");
     (policy, mode)
+}
+
+/// An empty map turns it off.
+fn failover(reader: &mut Reader<'_>, spec: Fields<'_>, scale_limit: u32) -> Option<Failover> {
+    let known = crate::spec::Failover::NAMES;
+    let fields = reader.fields(spec.get("failover")?, "spec.failover", known)?;
+    if known.iter().all(|name| fields.get(name).is_none()) {
+        return None;
+    }
+    let after = reader.duration(fields, "after", Seconds(1)..=LONGEST);
+    let clusters = reader.texts(fields, "clusters").unwrap_or_default();
+    if clusters.is_empty() {
+        reader.missing(fields, "clusters");
+    }
+    for (name, at) in &clusters {
+        if name
+            .strip_suffix('*')
+            .unwrap_or(name)
+            .contains(['*', '?', '['])
+        {
+            let message = format!("`spec.failover.clusters` lists `{}`", excerpt(name));
+            reader.fail(
+                *at,
+                "BadPattern",
+                message,
+                "write a name, or a prefix such as `eu-*`",
+            );
+        }
+    }
+    if scale_limit == 1 {
+        let message = "`scaleLimit: 1` does not allow the pods that `spec.failover` would add";
+        reader.fail(
+            fields.at(),
+            "ScalingIsOff",
+            message,
+            "raise `scaleLimit`, or remove `spec.failover`",
+        );
+    }
+    Some(Failover {
+        clusters: clusters
+            .iter()
+            .map(|(name, _)| (*name).to_owned())
+            .collect(),
+        after: after.unwrap_or(FAILOVER_AFTER),
+    })
 }
 
 fn read_spans(reader: &mut Reader<'_>, spec: Fields<'_>, policy: &mut Policy) {

@@ -11,6 +11,7 @@
 //! It reports findings, and never chooses an action. It reads no clock.
 
 mod error;
+pub mod failover;
 pub mod forecast;
 pub mod leak;
 pub mod metrics;

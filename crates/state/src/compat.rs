@@ -84,6 +84,8 @@ pub enum Feature {
     Abilities,
     /// Statuses say whether a failure looks like a mistake, such as a dropped port, or like a denial, and incidents wait for a commit that is marked as intended.
     Intent,
+    /// Applications set replicas for single clusters, plans change those, and a lost cluster gives the others more pods.
+    Failover,
 }
 
 impl Feature {
@@ -97,9 +99,8 @@ impl Feature {
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
             Serving | Details | Consent | Onsets | Coverage | History | Rerouting => EFFECT_FORMAT,
-            Sight | OldPods | Rewrites | Checks | Rebuilds | Users | Abilities | Intent => {
-                SIGHT_FORMAT
-            }
+            Sight | OldPods | Rewrites | Checks | Rebuilds | Users | Abilities | Intent
+            | Failover => SIGHT_FORMAT,
         }
     }
 }

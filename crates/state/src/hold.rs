@@ -176,17 +176,15 @@ pub(crate) fn obstacle(
         if scope::overlap(transaction, &lock.scope, &demand.scope)? {
             return Ok(Some(Obstacle::Repair(lock.clone())));
         }
-    }
-    if let Some(held) = transaction.message::<Held>(table::held(&demand.scope).as_bytes())? {
-        if held.permits != demand.permits {
-            return Ok(Some(Obstacle::Permits(held)));
-        }
-        if held.holders.len() >= usize::try_from(held.permits).unwrap_or(usize::MAX) {
-            return Ok(Some(Obstacle::Held(held)));
+        // A failover excludes sessions from its applications, and no other repair.
+        for scaled in crate::lock::scaled_by(transaction, &lock.incident, &lock.scope)? {
+            if except.is_none() && scope::overlap(transaction, &scaled, &demand.scope)? {
+                return Ok(Some(Obstacle::Repair(lock.clone())));
+            }
         }
     }
-    if let Some(held) = held_elsewhere(transaction, &demand.scope)? {
-        return Ok(Some(Obstacle::Held(held)));
+    if let Some(obstacle) = held_by_sessions(transaction, demand)? {
+        return Ok(Some(obstacle));
     }
     for (level, most) in &demand.budgets {
         if live_below(transaction, level, &repairs, *most)? >= *most {
@@ -199,13 +197,29 @@ pub(crate) fn obstacle(
     Ok(None)
 }
 
+/// The lock of a session that keeps a demand from being granted.
+pub(crate) fn held_by_sessions(
+    transaction: &Transaction<'_>,
+    demand: &Demand,
+) -> Result<Option<Obstacle>, Halt> {
+    if let Some(held) = transaction.message::<Held>(table::held(&demand.scope).as_bytes())? {
+        if held.permits != demand.permits {
+            return Ok(Some(Obstacle::Permits(held)));
+        }
+        if held.holders.len() >= usize::try_from(held.permits).unwrap_or(usize::MAX) {
+            return Ok(Some(Obstacle::Held(held)));
+        }
+    }
+    Ok(held_elsewhere(transaction, &demand.scope)?.map(Obstacle::Held))
+}
+
 /// The repairs with a live lease. A named scope never overlaps a repair, so it skips the read.
 fn live_repairs(
     transaction: &Transaction<'_>,
     scope: &LockScope,
     except: Option<&IncidentId>,
 ) -> Result<Vec<Lock>, Halt> {
-    if matches!(scope, LockScope::Named(_)) {
+    if matches!(scope, LockScope::Named(_)) && except.is_none() {
         return Ok(vec![]);
     }
     let locks = transaction.all::<Lock>(prefix::LOCKS)?.into_iter();

@@ -19,6 +19,7 @@ use crate::transaction::Transaction;
 use regraft_model::StepReason;
 use regraft_model::id::{Fence, IncidentId, LockScope};
 use regraft_model::incident::Phase;
+use regraft_model::plan::Rescale;
 use regraft_model::time::Seconds;
 use regraft_model::waiting::is_stalled;
 
@@ -44,7 +45,9 @@ pub(crate) fn acquire(
             ),
         ));
     }
-    if let Some(refusal) = check_scope(&request.scope) {
+    let is_failover = request.scope == Rescale::failover_scope(&incident.repository)
+        && incident.class.is_failover();
+    if let Some(refusal) = check_scope(&request.scope).filter(|_| !is_failover) {
         return Ok(refusal);
     }
     if let Some(refusal) = check_free(transaction, id, &request.scope, request.budget)? {
@@ -116,9 +119,35 @@ pub(crate) fn release(transaction: &mut Transaction<'_>, id: &IncidentId) -> Res
     let held: Option<Lock> = transaction.get(&key)?;
     transaction.delete(key);
     match held {
-        Some(lock) => queue::grant(transaction, vec![Claim::of_lock(lock.scope)]),
+        Some(lock) => {
+            let scopes = scaled_by(transaction, id, &lock.scope)?
+                .into_iter()
+                .chain([lock.scope]);
+            queue::grant(transaction, scopes.map(Claim::of_lock).collect())
+        }
         None => Ok(()),
     }
+}
+
+/// The applications that the lock of a failover stands for; none for any other lock.
+pub(crate) fn scaled_by(
+    transaction: &Transaction<'_>,
+    id: &IncidentId,
+    scope: &LockScope,
+) -> Result<Vec<LockScope>, Halt> {
+    let incident = match scope {
+        LockScope::Named(_) => incident::known(transaction, id)?.ok(),
+        _ => None,
+    };
+    let plans = incident
+        .iter()
+        .filter_map(|incident| incident.plan.as_ref());
+    let counts = plans.flat_map(|plan| plan.action.counts());
+    let mut scopes = Vec::from_iter(
+        counts.map(|count| LockScope::Application(count.target.application.clone())),
+    );
+    scopes.dedup();
+    Ok(scopes)
 }
 
 /// Rejects a request if `scope` overlaps a holder or a waiter, or if live repairs use up the budget. Stalled ones do not count.
@@ -128,18 +157,27 @@ fn check_free(
     scope: &LockScope,
     budget: u32,
 ) -> Result<Option<Response>, Halt> {
-    let demand = Demand {
-        scope: scope.clone(),
-        permits: 1,
-        budgets: vec![],
-    };
-    if let Some(obstacle) = hold::obstacle(transaction, &demand, Some(id))? {
-        let message = obstacle.to_string();
-        return Ok(Some(rejected(RejectionReason::Busy, message)));
-    }
-    if let Some(waiter) = queue::in_front(transaction, scope)?.first {
-        let message = queue::describe(&waiter);
-        return Ok(Some(rejected(RejectionReason::Busy, message)));
+    for wanted in scaled_by(transaction, id, scope)?
+        .into_iter()
+        .chain([scope.clone()])
+    {
+        let demand = Demand {
+            scope: wanted,
+            permits: 1,
+            budgets: vec![],
+        };
+        let obstacle = if demand.scope == *scope {
+            hold::obstacle(transaction, &demand, Some(id))?
+        } else {
+            hold::held_by_sessions(transaction, &demand)?
+        };
+        if let Some(obstacle) = obstacle {
+            return Ok(Some(rejected(RejectionReason::Busy, obstacle.to_string())));
+        }
+        if let Some(waiter) = queue::in_front(transaction, &demand.scope)?.first {
+            let message = queue::describe(&waiter);
+            return Ok(Some(rejected(RejectionReason::Busy, message)));
+        }
     }
     let mut live = Vec::new();
     for (_, lock) in transaction.all::<Lock>(prefix::LOCKS)? {

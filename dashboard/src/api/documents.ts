@@ -227,7 +227,9 @@ export type SignalClass =
   | "CertificateExpiry"
   | "OperationOver"
   | "FailingBackend"
-  | "BackendRecovered";
+  | "BackendRecovered"
+  | "Failover"
+  | "FailoverOver";
 export type RequestClass = "ManualRollback";
 export type IncidentId = string;
 export type OutcomeKind = "Verified" | "Recovered" | "Superseded" | "Vetoed" | "Escalated" | "Expired" | "Unverified";

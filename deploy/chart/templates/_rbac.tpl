@@ -178,6 +178,9 @@ subjects:
 - apiGroups: [keda.sh]
   resources: [scaledobjects]
   verbs: [list, watch]
+- apiGroups: [""]
+  resources: [resourcequotas]
+  verbs: [list]
 {{- end -}}
 
 {{- define "regraft.rules.metrics" }}

@@ -31,6 +31,8 @@ pub(crate) enum Content {
     },
     /// An `Application`.
     Application(Application),
+    /// The file of an Application, as regraft has edited it.
+    Overridden(String),
     /// A `Policy`.
     Policy(Policy),
     /// A kustomization of its folder and the shared base. It may pin the image of the base.
@@ -192,6 +194,8 @@ pub(crate) struct Policy {
     pub(crate) node_down_for: i64,
     /// The file sets nothing. Only the checkers read the values above.
     pub(crate) is_default: bool,
+    /// Whether a default Policy has `failover` for all clusters.
+    pub(crate) has_failover: bool,
 }
 
 impl Policy {
@@ -215,6 +219,7 @@ impl Policy {
             scale_back_after: None,
             node_down_for: NODE_DOWN_FOR_S,
             is_default: false,
+            has_failover: false,
         }
     }
 
@@ -236,6 +241,7 @@ impl Policy {
             scale_back_after: None,
             node_down_for: NODE_DOWN_FOR_S,
             is_default: true,
+            has_failover: false,
         }
     }
 }
@@ -263,6 +269,9 @@ impl Content {
                 )
             }
             Content::Application(application) => application.text(),
+            Content::Policy(policy) if policy.has_failover => {
+                EMPTY_POLICY.replace("{}", "{failover: {clusters: ['*']}}")
+            }
             Content::Policy(policy) if policy.is_default => EMPTY_POLICY.to_owned(),
             Content::Policy(policy) => format!(
                 "{}---\n{}  duties: [nodes, resources]\n  nodeDownFor: {}s\n",
@@ -274,9 +283,10 @@ impl Content {
             Content::Overlay { pins } => {
                 format!("resources: [../../base] # pins its image: {pins}\n")
             }
-            Content::Link { to: text } | Content::Json(text) | Content::Operation(text) => {
-                text.clone()
-            }
+            Content::Link { to: text }
+            | Content::Json(text)
+            | Content::Operation(text)
+            | Content::Overridden(text) => text.clone(),
             Content::Submodule { commit } => format!("{commit:040}"),
         }
     }
@@ -284,6 +294,9 @@ impl Content {
     /// The same workload with other values, or JSON again, if that is what these bytes are.
     pub(crate) fn adjusted(&self, bytes: &[u8]) -> Option<Content> {
         let text = std::str::from_utf8(bytes).ok()?;
+        if matches!(self, Content::Application(_) | Content::Overridden(_)) {
+            return Some(Content::Overridden(text.to_owned()));
+        }
         let Content::Deployment(workload) = self else {
             let json = Content::Json(text.to_owned());
             return (matches!(self, Content::Json(_)) && json.object().is_some()).then_some(json);

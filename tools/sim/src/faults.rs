@@ -100,6 +100,9 @@ impl World {
         if self.scenario.theme == Theme::Sick {
             return self.after(START_MS, Occurrence::FollowSickness);
         }
+        if self.scenario.theme == Theme::Partitions {
+            return self.after(START_MS, Occurrence::FollowPartition);
+        }
         if self.scenario.theme == Theme::Callers {
             return self.after(START_MS, Occurrence::FollowCallers);
         }
@@ -128,9 +131,12 @@ impl World {
         // How much of each kind a theme has: (repairs, people, pruning, clusters, members), the rest is Git.
         let shares = match self.scenario.theme {
             _ if self.plant == Some(PlantedBug::NewestBlamed) => [25, 3, 2, 66, 2],
-            Theme::Mixed | Theme::Teams | Theme::Defaults | Theme::Sick | Theme::Callers => {
-                [25, 20, 15, 20, 15]
-            }
+            Theme::Mixed
+            | Theme::Teams
+            | Theme::Defaults
+            | Theme::Sick
+            | Theme::Callers
+            | Theme::Partitions => [25, 20, 15, 20, 15],
             Theme::Repairs => [82, 8, 2, 4, 2],
             Theme::People => [45, 45, 2, 4, 2],
             Theme::Clusters => [30, 3, 2, 61, 2],

@@ -31,6 +31,7 @@ mod link;
 mod member;
 pub mod metrics;
 mod mitigation;
+mod partitions;
 mod past;
 mod people;
 mod plant;
@@ -88,6 +89,8 @@ pub enum Troubles {
     Sick,
     /// None. Instead, requests fail after a commit to a service that another one calls, with the default Policy.
     Callers,
+    /// None. Instead, no member reaches one cluster for a while, with the default Policy and `failover`.
+    Partitions,
 }
 
 impl Troubles {
@@ -149,6 +152,7 @@ impl Outcome {
             Troubles::Rush => " --rush",
             Troubles::Sick => " --sick",
             Troubles::Callers => " --callers",
+            Troubles::Partitions => " --partitions",
         };
         format!(
             "BROKEN {promise}\n  {}\n  seed {}, step {}\n\nlast lines of the trace:\n{}\n\nreproduce it with\n  \

@@ -1,4 +1,4 @@
-//! `sim --seeds N [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick | --callers] [--steps N] [--trace]`: see `cargo xtask sim`.
+//! `sim --seeds N [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick | --callers | --partitions] [--steps N] [--trace]`: see `cargo xtask sim`.
 
 #![expect(
     clippy::print_stdout,
@@ -8,7 +8,7 @@
 use regraft_sim::{OnBroken, Options, PlantedBug, TraceLength, Troubles, run, run_many};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick | --callers] [--steps N] [--threads N] [--trace] [--hashes] [--all]\n\n  \
+const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams | --defaults | --rush | --sick | --callers | --partitions] [--steps N] [--threads N] [--trace] [--hashes] [--all]\n\n  \
                      --seeds N    run N seeds (default 100), from --seed on\n  \
                      --seed S     without --seeds: run this seed alone\n  \
                      --plant BUG  put a known bug back\n  \
@@ -18,6 +18,7 @@ const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles
                      --rush       only worlds with the default Policy, five bad releases, and one of three clusters down\n  \
                      --sick       only worlds with the default Policy, a release, and a sick member or a source that fails, is empty, stale or slow\n  \
                      --callers    only worlds with the default Policy, a caller and its callee: useless reverts, second faults, commits that are meant\n  \
+                     --partitions only worlds with the default Policy and `failover`, in which no member reaches one cluster for a while\n  \
                      --steps N    cut each run short after N occurrences\n  \
                      --threads N  threads (default: the machine's)\n  \
                      --trace      print the whole trace of a single seed\n  \
@@ -166,6 +167,7 @@ fn arguments(mut words: impl Iterator<Item = String>) -> Result<Option<Arguments
             "--rush" => found.options.troubles = Troubles::Rush,
             "--sick" => found.options.troubles = Troubles::Sick,
             "--callers" => found.options.troubles = Troubles::Callers,
+            "--partitions" => found.options.troubles = Troubles::Partitions,
             "--trace" => found.options.trace = TraceLength::Whole,
             "--hashes" => found.prints_hashes = true,
             "--all" => found.on_broken = OnBroken::Continue,

@@ -236,6 +236,11 @@ impl World {
                 | Effect::Unmeasure { .. }
                 | Effect::Probe(_)
                 | Effect::HandOver { .. } => self.perform(member, life, effect),
+                Effect::Recall {
+                    target, workload, ..
+                } if self.partition.is_some() => {
+                    self.recall(member, self.members[member].life, target, workload);
+                }
                 // Every cluster has a history of its own.
                 Effect::Say { .. }
                 | Effect::Prevented { .. }

@@ -56,6 +56,8 @@ pub(crate) enum Theme {
     Sick,
     /// One commit to a callee, and what its caller suffers, under the default Policy.
     Callers,
+    /// One cluster that no member reaches, under the default Policy with `failover`.
+    Partitions,
 }
 
 impl Scenario {

@@ -89,6 +89,10 @@ pub(crate) struct Traffic {
     /// How much rarer other faults are: load is answered only where all is well besides.
     pub(crate) patience: i64,
     pub(crate) calls: Calls,
+    /// Whether the load varies a little. No baseline is shared of a constant one.
+    pub(crate) ripples: bool,
+    /// The one of three clusters whose users the other two serve.
+    pub(crate) deserted: Option<usize>,
     surges: Vec<Span>,
     silences: Vec<Span>,
     /// Requests a second that a workload is used to.
@@ -103,6 +107,8 @@ impl Traffic {
             is_measured: false,
             patience: 1,
             calls: Calls::default(),
+            ripples: false,
+            deserted: None,
             surges: Vec::new(),
             silences: Vec::new(),
             usual: BTreeMap::new(),
@@ -172,7 +178,8 @@ impl Traffic {
         #[expect(clippy::cast_precision_loss, reason = "a few pods")]
         let replicas = workload.number("/spec/replicas").unwrap_or(1).max(1) as f64;
         let usual = self.usual.entry((cluster, key)).or_insert(USUAL * replicas);
-        times * *usual
+        let takes_over = now > 0 && self.deserted.is_some_and(|other| other != cluster);
+        times * *usual * if takes_over { 1.5 } else { 1.0 }
     }
 
     /// Whether there was a real surge not long ago, and whether one goes on, in any cluster.
@@ -329,7 +336,7 @@ impl World {
 
     /// A commit that scales answers what is, or was a moment ago.
     pub(crate) fn check_load(&mut self, push: &Push, plan: &Plan) {
-        let Some(scale) = plan.action.scale() else {
+        let Some(scale) = plan.action.scale().filter(|_| !plan.action.is_failover()) else {
             return;
         };
         let (is_known, goes_on) = self
@@ -412,6 +419,7 @@ pub(crate) fn measured(
             };
             for &metric in MEASURED.iter().chain(ailments.metrics_of(workload.name())) {
                 let usual = |at: i64| match metric {
+                    Metric::Requests if traffic.ripples && (at / 1000) % 7 < 3 => 0.98 * share,
                     Metric::Requests => share,
                     Metric::Errors => share * errors,
                     Metric::Cpu => share / 100.0,

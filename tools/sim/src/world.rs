@@ -12,6 +12,7 @@ use crate::git::{Push, Remote};
 use crate::kube::Cluster;
 use crate::link::Link;
 use crate::member::Member;
+use crate::partitions::Partition;
 use crate::past::Past;
 use crate::people::Deed;
 use crate::plant::PlantedBug;
@@ -156,6 +157,8 @@ pub(crate) enum Occurrence {
     FollowSickness,
     /// The story of a caller and its callee moves on.
     FollowCallers,
+    /// The story of a world with a partition moves on.
+    FollowPartition,
     /// Days pass without regraft.
     Away,
     Calm,
@@ -187,6 +190,7 @@ pub(crate) struct World {
     pub(crate) defaults: Defaults,
     pub(crate) sick: Sick,
     pub(crate) callers: Option<Callers>,
+    pub(crate) partition: Option<Partition>,
     pub(crate) flux: Option<Flux>,
     pub(crate) runs: BTreeMap<u64, ApplyRun>,
     pub(crate) next_run: u64,
@@ -215,6 +219,7 @@ impl World {
         } else {
             Callers::drawn(seed, options, &mut scenario)
         };
+        let partition = Partition::drawn(seed, options, &mut scenario);
         let options = &match defaults {
             Some(_) => Options {
                 troubles: Troubles::Defaults,
@@ -228,6 +233,7 @@ impl World {
                 troubles: Troubles::Callers,
                 ..*options
             },
+            None if partition.is_some() => *options,
             None => teams::draw(seed, options, &mut scenario),
         };
         let mut ailments = Ailments::drawn(seed, options, &mut scenario);
@@ -238,6 +244,8 @@ impl World {
         };
         let past = Past::drawn(seed, options);
         traffic.is_measured |= past.is_there() || sick.needs_metrics() || callers.is_some();
+        traffic.ripples = partition.is_some();
+        traffic.is_measured |= partition.is_some();
         if ailments.are_there() {
             (traffic.is_measured, traffic.patience) = (true, ailments.patience());
         }
@@ -270,6 +278,7 @@ impl World {
             flux: sick.needs_flux().then(Flux::default),
             sick,
             callers,
+            partition,
             runs: BTreeMap::new(),
             next_run: 0,
             checks: Checks::default(),
@@ -465,6 +474,7 @@ impl World {
             Occurrence::FollowReleases => self.follow_releases(),
             Occurrence::FollowSickness => self.follow_sickness(),
             Occurrence::FollowCallers => self.follow_callers(),
+            Occurrence::FollowPartition => self.follow_partition(),
             Occurrence::Away => self.be_away(),
             Occurrence::Calm => self.calm_down(),
             Occurrence::Rest => self.rest(),

@@ -103,6 +103,18 @@ fn five_bad_releases_are_answered_within_three_minutes_while_a_cluster_is_down()
     );
 }
 
+#[test]
+fn replicas_rise_in_a_partition_and_return_to_a_persons_number() {
+    let reached = check(Troubles::Partitions, 8).partitions;
+    for situation in [
+        "failbacks after a return",
+        "failbacks for lack of load",
+        "reverts beside a failover",
+    ] {
+        assert!(reached[situation] > 0, "no {situation}: {reached:?}");
+    }
+}
+
 /// The first twenty seeds have every kind, failing and hanging, on the leader and on a follower.
 #[test]
 fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time() {

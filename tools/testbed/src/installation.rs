@@ -24,6 +24,7 @@ const REPOSITORY: &str = "fleet";
 const CLUSTER: &str = "testbed";
 /// The person whose client certificate the command line uses.
 const PERSON: &str = "operator";
+const ADMINISTRATOR: &str = "administrator";
 /// The file with the secret of webhooks, and that secret.
 const WEBHOOK_FILE: &str = "webhook-secret";
 const WEBHOOK_SECRET: &str = "only-for-tests-on-this-machine-0123456789";
@@ -199,7 +200,7 @@ impl Installation {
     pub fn environment(&self) -> Vec<(String, String)> {
         let living = self.seats.iter().find(|seat| seat.member.pid().is_some());
         living
-            .map(|seat| self.environment_of(seat))
+            .map(|seat| self.environment_of(PERSON, seat))
             .unwrap_or_default()
     }
 
@@ -264,6 +265,21 @@ impl Installation {
             })
     }
 
+    /// Lets an administrator make this member the leader.
+    ///
+    /// # Errors
+    /// `Command` when the member refuses; `Unreadable` when there is no such member.
+    pub fn hand_lead_to(&self, id: u64) -> Result<(), Error> {
+        let seat = self
+            .seats
+            .iter()
+            .find(|seat| seat.id == id)
+            .ok_or_else(|| no_member(id))?;
+        self.certs(&["client", ADMINISTRATOR, "--role", "admin"])?;
+        self.ask_as(ADMINISTRATOR, seat, &["members", "lead", &id.to_string()])
+            .map(drop)
+    }
+
     /// Waits until a leader is known and gives its id.
     ///
     /// # Errors
@@ -299,40 +315,45 @@ impl Installation {
     }
 
     fn make_certificates(&self, members: u64) -> Result<(), Error> {
-        let dir = self.dir.join("certs").display().to_string();
-        let certs = |args: &[&str]| {
-            let program = Program::new(&self.binary)
-                .args(["certs"])
-                .args(args.iter().copied());
-            process::run(&program.args(["--dir", &dir])).map(drop)
-        };
-        certs(&["init", "--cluster", CLUSTER])?;
+        self.certs(&["init", "--cluster", CLUSTER])?;
         for id in 1..=members {
-            certs(&["member", &id.to_string()])?;
+            self.certs(&["member", &id.to_string()])?;
         }
-        certs(&["client", PERSON])
+        self.certs(&["client", PERSON])
     }
 
-    fn environment_of(&self, seat: &Seat) -> Vec<(String, String)> {
+    fn certs(&self, args: &[&str]) -> Result<(), Error> {
+        let dir = self.dir.join("certs").display().to_string();
+        let program = Program::new(&self.binary)
+            .args(["certs"])
+            .args(args.iter().copied());
+        process::run(&program.args(["--dir", &dir])).map(drop)
+    }
+
+    fn environment_of(&self, person: &str, seat: &Seat) -> Vec<(String, String)> {
         let mut environment = vec![("REGRAFT_ADDRESS".to_owned(), seat.admin.clone())];
         if !seat.admin.starts_with("unix:") {
             let file = |name: &str| self.dir.join("certs").join(name).display().to_string();
             environment.push(("REGRAFT_CA".to_owned(), file("ca.pem")));
             environment.push((
                 "REGRAFT_CERT".to_owned(),
-                file(&format!("client-{PERSON}.pem")),
+                file(&format!("client-{person}.pem")),
             ));
             environment.push((
                 "REGRAFT_KEY".to_owned(),
-                file(&format!("client-{PERSON}-key.pem")),
+                file(&format!("client-{person}-key.pem")),
             ));
         }
         environment
     }
 
     fn ask(&self, seat: &Seat, args: &[&str]) -> Result<String, Error> {
+        self.ask_as(PERSON, seat, args)
+    }
+
+    fn ask_as(&self, person: &str, seat: &Seat, args: &[&str]) -> Result<String, Error> {
         let mut program = Program::new(&self.binary).args(args.iter().copied());
-        for (key, value) in self.environment_of(seat) {
+        for (key, value) in self.environment_of(person, seat) {
             program = program.env(key, value);
         }
         process::run(&program)

@@ -1,7 +1,7 @@
 //! The network path between one client and a server on this machine. A test breaks it, delays it, or lets it hang.
 
 use std::io::{self, Read as _, Write as _};
-use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ pub enum Flow {
 /// A port that leads to another. Dropping it closes all its connections.
 #[derive(Debug)]
 pub struct Link {
-    port: u16,
+    address: SocketAddr,
     shared: Arc<Shared>,
 }
 
@@ -53,30 +53,37 @@ impl Link {
     /// # Errors
     /// `Start` when it cannot listen.
     pub fn start(to: u16) -> Result<Self, Error> {
-        let failed = |source| Error::Start {
-            program: "a link".to_owned(),
-            source,
-        };
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(failed)?;
-        let port = listener.local_addr().map_err(failed)?.port();
+        Self::between(listener, move || {
+            TcpStream::connect((Ipv4Addr::LOCALHOST, to))
+        })
+    }
+
+    /// Starts one that gives each client of `listener` a connection from `dial`.
+    pub(crate) fn between(
+        listener: TcpListener,
+        dial: impl Fn() -> io::Result<TcpStream> + Send + Sync + 'static,
+    ) -> Result<Self, Error> {
+        let address = listener.local_addr().map_err(failed)?;
         let shared = Arc::new(Shared::default());
-        let accepting = Arc::clone(&shared);
+        let (accepting, dial) = (Arc::clone(&shared), Arc::new(dial));
         std::thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 if accepting.state().is_dropped {
                     return;
                 }
-                // The client sees its connection close.
-                let _ = connect(client, to, &accepting);
+                let (shared, dial) = (Arc::clone(&accepting), Arc::clone(&dial));
+                // After an error, the client sees its connection close.
+                std::thread::spawn(move || connect(client, &*dial, &shared));
             }
         });
-        Ok(Self { port, shared })
+        Ok(Self { address, shared })
     }
 
     /// The port for the client.
     #[must_use]
     pub fn port(&self) -> u16 {
-        self.port
+        self.address.port()
     }
 
     /// Gives all connections this round trip from now on.
@@ -103,7 +110,7 @@ impl Drop for Link {
         self.set(Flow::Broken);
         self.shared.state().is_dropped = true;
         // It wakes the thread that accepts.
-        let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
+        let _ = TcpStream::connect_timeout(&self.address, Duration::from_secs(1));
     }
 }
 
@@ -118,12 +125,27 @@ impl Shared {
     }
 }
 
-fn connect(client: TcpStream, to: u16, shared: &Arc<Shared>) -> io::Result<()> {
+pub(crate) fn failed(source: io::Error) -> Error {
+    Error::Start {
+        program: "a link".to_owned(),
+        source,
+    }
+}
+
+fn connect(
+    client: TcpStream,
+    dial: &dyn Fn() -> io::Result<TcpStream>,
+    shared: &Arc<Shared>,
+) -> io::Result<()> {
+    shared.wait_while_hanging();
+    if shared.state().flow == Flow::Broken {
+        return Ok(());
+    }
+    let server = dial()?;
     let mut state = shared.state();
     if state.flow == Flow::Broken {
         return Ok(());
     }
-    let server = TcpStream::connect((Ipv4Addr::LOCALHOST, to))?;
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
     let (client, server) = (Arc::new(client), Arc::new(server));

@@ -62,6 +62,19 @@ impl Past {
             )
     }
 
+    /// Adds the pods of a Deployment. Each served up to `peak` requests a second, and up to a tenth fewer.
+    #[must_use]
+    pub fn deployment(self, (namespace, name): (&str, &str), pods: u8, peak: f64) -> Self {
+        #[expect(clippy::cast_precision_loss, reason = "seconds of an hour")]
+        let rate = |at_s: i64| peak * (0.9 + 0.1 * (at_s % 3600 - 1800).abs() as f64 / 1800.0);
+        let suffixes = (b'b'..)
+            .take(pods.into())
+            .map(|letter| char::from(letter).to_string().repeat(5));
+        suffixes.fold(self, |past, suffix| {
+            past.pod((namespace, &format!("{name}-5d4f9-{suffix}")), rate)
+        })
+    }
+
     /// Adds a counter, `name{label="value"}`, that rose by so much a second.
     #[must_use]
     pub fn counter(self, series: &str, rate: impl Fn(i64) -> f64) -> Self {

@@ -48,6 +48,24 @@ impl Prometheus {
         Self::start_remembering(&dir, &configuration(plane, interval), past)
     }
 
+    /// Starts and [publishes](Self::publish) one that knows half a day of these Deployments, each with two pods.
+    ///
+    /// # Errors
+    /// As [`Self::start`] and [`Self::publish`].
+    pub fn start_knowing<'a>(
+        (dir, plane): (&Path, &ControlPlane),
+        interval: Duration,
+        deployments: impl IntoIterator<Item = (&'a str, &'a str)>,
+        requests_per_pod: f64,
+    ) -> Result<Self, Error> {
+        let past = Past::of(Duration::from_hours(12), Duration::from_mins(1));
+        let past = deployments.into_iter().fold(past, |past, name| {
+            past.deployment(name, 2, requests_per_pod)
+        });
+        let started = Self::start(dir, plane, interval, Some(&past))?;
+        started.publish(plane).map(|()| started)
+    }
+
     /// Starts one with any configuration and a history, in the folder `dir`.
     ///
     /// # Errors

@@ -49,6 +49,8 @@ const PARTS: &[(Part, &[&str])] = &[
     (
         Part::Prometheus,
         &[
+            "node/alongside::argocd::lost_cluster",
+            "node/alongside::flux::lost_cluster",
             "node/healing::backtest",
             "node/healing::blind_spots",
             "node/healing::checks",
@@ -59,6 +61,7 @@ const PARTS: &[(Part, &[&str])] = &[
             "node/people::alerts",
             "node/people::browser",
             "node/scenarios::load",
+            "node/scenarios::lost_cluster",
             "node/scenarios::received",
             "node/tutorials::plays::backtest",
             "node/tutorials::plays::shared_baselines",
@@ -189,6 +192,11 @@ pub(super) const CONDITIONS: &[Condition] = &[
         is_met: |_| may_unshare("--net true"),
     },
     Condition {
+        tests: "node/scenarios::lost_cluster::regions",
+        what: "the right to make a network namespace",
+        is_met: |_| may_unshare("--net true"),
+    },
+    Condition {
         tests: "node/scenarios::load::keda",
         what: "the right to make a network namespace",
         is_met: |_| may_unshare("--net true"),
@@ -243,6 +251,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "engine/steps::answers::a_slow_version_is_blamed",
     "engine/steps::month",
     "node/alongside::argocd::bad_releases",
+    "node/alongside::argocd::lost_cluster",
     "node/alongside::argocd::published_charts",
     "node/alongside::delivery",
     "node/alongside::flux",
@@ -279,6 +288,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/scenarios::helm",
     "node/scenarios::kill",
     "node/scenarios::load",
+    "node/scenarios::lost_cluster",
     "node/scenarios::received",
     "node/scenarios::registry",
     "node/scenarios::review",

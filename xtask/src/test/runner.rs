@@ -18,12 +18,13 @@ use crate::{costs, leftovers, run, say};
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 pub(super) const WAITING_MIN: usize = 3;
 /// Each of these has many plays at once, and needs a core for its deployer or its members. They run one after the other.
-const CROWDED: [&str; 6] = [
+const CROWDED: [&str; 7] = [
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
     "node/alongside::delivery::a_revert",
     "node/alongside::flux",
     "node/people::browser",
+    "node/scenarios::lost_cluster::regions",
     "node/scenarios::sick",
 ];
 /// The time limit of a test that waits for servers.

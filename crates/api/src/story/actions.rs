@@ -20,10 +20,13 @@ pub(super) fn deed(plan: &Plan) -> (String, String) {
             .map_or(Verb::SCALE_DOWN, |remedy| spec(remedy).verb),
     };
     let node = plan.action.subject().filter(|it| it.kind == "Node");
-    let name = node.map_or_else(
-        || plan.application.to_string(),
-        |it| format!("node {}", it.name),
-    );
+    let name = match (node, &plan.action) {
+        (Some(node), _) => format!("node {}", node.name),
+        (None, Action::Rescale(rescale)) => {
+            listed(rescale.applications().into_iter().map(ToString::to_string))
+        }
+        (None, _) => plan.application.to_string(),
+    };
     (
         format!("{infinitive}{object} {name}"),
         format!("{past}{object} {name}"),
@@ -42,6 +45,12 @@ pub(super) fn change(plan: &Plan) -> String {
         (Action::Scale(scale), _) if scale.autoscaler.is_none() => {
             let (name, from, to) = (&scale.workload.name, scale.from, scale.in_words(scale.to));
             format!("scales {name} from {from} to {to}")
+        }
+        (Action::Rescale(rescale), _) => {
+            format!(
+                "scales {}",
+                listed(rescale.counts.iter().map(|count| count.in_words()))
+            )
         }
         (Action::MemoryLimit(limit), _) => format!(
             "raises the memory limit of {} (container {}) from {} to {}",

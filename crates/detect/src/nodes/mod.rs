@@ -13,6 +13,7 @@
 mod autoscaler;
 mod capacity;
 mod eviction;
+mod headroom;
 mod node;
 mod pod;
 mod resources;
@@ -22,6 +23,7 @@ mod trouble;
 
 pub use autoscaler::Autoscaler;
 pub use capacity::{Pools, shortages};
+pub use headroom::{FullQuota, Headroom};
 pub(crate) use node::{Holder, NodeProblem};
 pub use pod::Pod;
 #[doc(hidden)]

@@ -8,6 +8,7 @@ mod checks;
 mod diagnosis;
 mod error_lines;
 mod failing_requests;
+mod failover;
 mod figures;
 mod health;
 mod hook;
@@ -34,6 +35,7 @@ mod verified;
 pub use objects::ObjectHealth;
 
 pub(crate) use error_lines::errors_since;
+pub(crate) use failover::ends_failover;
 pub(crate) use health::{has_likely_cause, is_service};
 pub(crate) use objects::objects;
 pub(crate) use traffic::has_news;
@@ -89,6 +91,7 @@ pub(crate) struct Assessor {
     /// The workloads whose leak is already logged.
     leaks: BTreeSet<ObjectKey>,
     noticed: notices::Noticed,
+    pub(crate) shared_loads: failover::SharedLoads,
     sources: crate::sight::SourceTracker,
     /// People were paged for a failure that opens no incident.
     is_paged: bool,
@@ -247,6 +250,7 @@ impl Assessor {
         out: &mut Outbox,
     ) {
         self.notice(target, before, status, out);
+        status.rescaled = failover::rescaled(target);
         status.lacks_nodes = nodes::lacks_nodes(target);
         status.experiments = experiments(target);
         claim(target, status);

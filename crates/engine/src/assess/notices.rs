@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 
 /// Most notices of one class in a status, which is replicated.
 const MAX_EACH: usize = 16;
+/// The same for lost clusters, which concern every workload at once.
+const MAX_FAILOVERS: usize = 250;
 
 /// When this member first saw each notice that holds now, by its class, its object, and whether pods wait.
 #[derive(Debug, Default)]
@@ -43,7 +45,8 @@ impl Assessor {
         let Some(application) = target.application().filter(|_| is_seen) else {
             return;
         };
-        for mut signal in detected(target, status) {
+        let failovers = self.shared_loads.notices(target, out);
+        for mut signal in detected(target, status).into_iter().chain(failovers) {
             let key = (signal.class, signal.workload.clone(), pods_wait(&signal));
             let mut reported = before.notices.iter();
             let reported =
@@ -69,7 +72,12 @@ impl Assessor {
             let counts_at = signal.since.plus(held_for);
             let notices = status.notices.iter();
             let same = notices.filter(|notice| notice.class == signal.class);
-            let has_room = same.count() < MAX_EACH;
+            let has_room = same.count()
+                < if signal.class.is_failover() {
+                    MAX_FAILOVERS
+                } else {
+                    MAX_EACH
+                };
             let confirmed = if target.now < counts_at {
                 out.queue.add_at(target.key, counts_at);
                 warning.cloned()
@@ -125,7 +133,12 @@ fn confirmation_time(notice: &Signal, policy: &Policy) -> Seconds {
         SignalClass::Security | SignalClass::CertificateExpiry | SignalClass::OperationOver => {
             Seconds(0)
         }
-        SignalClass::BackendRecovered => policy.scaling.back_after,
+        SignalClass::BackendRecovered | SignalClass::FailoverOver => policy.scaling.back_after,
+        SignalClass::Failover => policy
+            .scaling
+            .failover
+            .as_ref()
+            .map_or(policy.confirm_for, |failover| failover.after),
         SignalClass::Unavailable if !is_refused => restart::start_time(policy.confirm_for),
         _ => policy.confirm_for,
     }

@@ -54,6 +54,23 @@ impl Remediation {
         step: &mut Step<'_>,
         history: &History,
     ) -> Option<Decision> {
+        match step
+            .incident
+            .class
+            .signal()
+            .filter(|class| class.is_failover())
+        {
+            Some(class) => self.decide_parts(step, history, class),
+            None => self.decide_alone(step, history),
+        }
+    }
+
+    /// The same for the step's application alone.
+    pub(super) fn decide_alone(
+        &mut self,
+        step: &mut Step<'_>,
+        history: &History,
+    ) -> Option<Decision> {
         let runs = &mut self.dry_runs;
         runs.renew(step, step.state, &history.to);
         let decision = self.decide_case(step, history);

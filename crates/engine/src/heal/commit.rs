@@ -17,7 +17,7 @@ use crate::fleet::SILENT_MS;
 use crate::{Bug, CONFIRMED_MS, Effect, Facts, Intent, Level, Outbox, planted};
 use regraft_model::git::{CommitOutcome, CommitRequest};
 use regraft_model::incident::{self, OutcomeKind};
-use regraft_model::plan::{Action, Delivery};
+use regraft_model::plan::{Action, Delivery, Rescale};
 use regraft_model::{
     BranchName, ClusterName, Fence, Incident, IncidentId, InvariantId, LockScope, Phase, Plan,
     RepositoryName, Revision, StepReason, Timestamp,
@@ -77,7 +77,10 @@ impl Remediation {
         if step.awaits_reports() {
             return None;
         }
-        let scope = LockScope::Application(incident.application.clone());
+        let scope = match incident.class.is_failover() {
+            true => Rescale::failover_scope(&incident.repository),
+            false => LockScope::Application(incident.application.clone()),
+        };
         let mut locks = step.state.locks.values();
         if let Some(held) = locks.find(|lock| lock.scope == scope && lock.expires_at > step.now) {
             let reason = format!(
@@ -378,11 +381,11 @@ impl Remediation {
 }
 
 impl Step<'_> {
-    /// How many repairs may hold a lock with this one. A person's decision and the end of harm wait for no other application.
+    /// How many repairs may hold a lock with this one. A person's decision, the end of harm and a failover wait for no other application.
     fn lock_budget(&self) -> u32 {
         let is_approved =
             self.incident.is_approved() && !self.state.is_planted(Bug::ApprovalQueues);
-        if is_approved || self.incident.was_made_worse() {
+        if is_approved || self.incident.was_made_worse() || self.incident.class.is_failover() {
             return u32::MAX;
         }
         self.application.policy.max_concurrent_repairs
@@ -414,7 +417,13 @@ impl Step<'_> {
             .plan
             .iter()
             .filter(|_| !self.incident.is_approved());
-        let mut others = plan.flat_map(|plan| plan.undoes().also_restores.keys());
+        let scaled = self
+            .incident
+            .plan
+            .iter()
+            .flat_map(|plan| plan.action.counts());
+        let others = plan.flat_map(|plan| plan.undoes().also_restores.keys());
+        let mut others = others.chain(scaled.map(|count| &count.target.application));
         if let Some(reason) = others.find_map(|name| self.state.why_suspended(name)) {
             return Some(reason);
         }

@@ -72,6 +72,7 @@ impl Remediation {
         // A queued revert becomes a proposal within seconds.
         let is_urgent =
             incident.is_queued() && incident.class.signal().is_none() && owed(incident).is_none();
+        let is_urgent = is_urgent || (incident.class.is_failover() && decision.is_none());
         let retry_at = Timestamp(now.0 + if is_urgent { RETRY_MS } else { DECIDE_AGAIN_MS });
         self.decisions.next_at = match &decision {
             Some(Decision::Wait { until, .. }) => retry_at.min(*until),
@@ -267,6 +268,7 @@ impl Remediation {
             basis: basis(step.state, incident, application).0,
             knows_troubles: step.state.supports(Feature::Troubles),
             knows_bots: step.state.supports(Feature::Bots),
+            definition: step.definition_of(application),
             statuses: &statuses,
             incidents: &incidents,
             vetoes: &vetoes,

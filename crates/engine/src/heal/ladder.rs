@@ -20,7 +20,7 @@ pub(super) fn has_next_rung(incident: &Incident) -> bool {
 
 /// Whether the committed plan reverts an earlier rung of the same incident.
 pub(super) fn reverts_rung(incident: &Incident, plan: &Plan) -> bool {
-    matches!(plan.action, Action::TakeBack(_)) && !incident.attempts.is_empty()
+    incident.takes_back_rung(plan)
 }
 
 /// Describes a failed rung that is still in effect, for a page.

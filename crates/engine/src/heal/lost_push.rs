@@ -4,7 +4,7 @@
 //! check: its own history shows the commit and the revert.
 
 use super::operation::{Unrelated, operation_of};
-use super::veto::{is_reverted_in, record_veto};
+use super::veto::{CountState, is_reverted_in, record_veto};
 use super::{Remediation, Step};
 use regraft_model::plan::Footprint;
 use regraft_model::{Incident, Phase, Plan, Revision};
@@ -63,6 +63,26 @@ impl Remediation {
         Some(pushed.map_or(resolved, |commit| step.adopt(commit.revision)))
     }
 
+    /// Records the commit of a plan whose counts the head has: a person has merged it, or the answer to its push was lost.
+    /// The history of an application does not show a commit that changes only its Application.
+    pub(super) fn adopt_counts(step: &Step<'_>) -> Option<Transition> {
+        let (incident, head) = (step.incident, step.head()?);
+        let may_have_landed = incident.phase == Phase::Proposed
+            || (incident.phase == Phase::Open && incident.had_lock());
+        let plan = incident
+            .plan
+            .as_ref()
+            .filter(|plan| may_have_landed && head != plan.parent)?;
+        let mut known = plan
+            .action
+            .counts()
+            .iter()
+            .filter_map(|count| step.at_head().state_of(count))
+            .peekable();
+        (known.peek().is_some() && known.all(|state| state == CountState::Changed))
+            .then(|| step.adopt(head))
+    }
+
     /// A plan of the same application that had its lock and has no recorded commit, with the head that may have undone it.
     fn lost_push(&self, step: &Step<'_>) -> Option<(Incident, Plan, Revision)> {
         let plans_next = matches!(step.incident.phase, Phase::Open | Phase::Proposed);
@@ -86,7 +106,7 @@ impl Remediation {
 
 fn may_be_reverted(step: &Step<'_>, pusher: &Incident, plan: &Plan) -> bool {
     match plan.action.footprint() {
-        Footprint::Files(_) => false,
+        Footprint::Files(_) | Footprint::Counts(_) => false,
         // An open incident finds its own commit when it decides.
         Footprint::Value(_) => !pusher.is_open(),
         Footprint::Operation(name) => step.at_head().lacks_operation(plan, name),

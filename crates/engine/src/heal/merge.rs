@@ -45,7 +45,8 @@ pub(super) fn proposal_state(
             runs_on(&rollback.suspect_inputs, &rendered),
         ),
         // No other commit conflicts with the file of an operation, and `adopt_operation` sees its merge.
-        Footprint::Operation(_) => return ProposalState::Mergeable,
+        // Counts may be those of other applications, and `adopt_counts` sees their merge.
+        Footprint::Operation(_) | Footprint::Counts(_) => return ProposalState::Mergeable,
     };
     if is_merged {
         ProposalState::Merged(last_change(history))

@@ -15,6 +15,7 @@ mod clusters;
 mod commit;
 mod decide;
 mod deployer;
+mod failover;
 mod history;
 mod intended;
 mod ladder;
@@ -43,7 +44,7 @@ mod wait;
 
 use crate::alerts::Alertmanager;
 use crate::experiments::experiment_of;
-use crate::{Cache, Facts, Intent, MemberState, Outbox, Sources};
+use crate::{Cache, Facts, Feature, Intent, MemberState, Outbox, Sources};
 use advance::advance;
 use regraft_model::details::Detail;
 use regraft_model::finding::TargetStatus;
@@ -52,7 +53,7 @@ use regraft_model::plan::Answer;
 use regraft_model::waiting::open_timeout;
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fleet, Guard, GuardResult, Incident, IncidentId,
-    InvariantId, Phase, Revision, StepReason, TargetKey, Timestamp, TreeId,
+    InvariantId, Phase, Revision, SourceFile, StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
@@ -87,6 +88,7 @@ pub(crate) struct Remediation {
     decisions: decide::Decisions,
     trial_builds: trial::TrialBuilds,
     dry_runs: admission::DryRuns,
+    parts: failover::Parts,
     lease: commit::Lease,
     pushes: commit::Pushes,
     /// When the signal stopped firing.
@@ -138,7 +140,12 @@ impl Healer {
     }
 
     pub(crate) fn remediation(&mut self, id: &IncidentId) -> Option<&mut Remediation> {
-        self.remediations.get_mut(id)
+        match failover::part_of(id) {
+            Some((incident, application)) => {
+                self.remediations.get_mut(&incident)?.part(&application)
+            }
+            None => self.remediations.get_mut(id),
+        }
     }
 
     /// Forgets all pauses and deadlines, after the clock has jumped.
@@ -214,6 +221,9 @@ impl Remediation {
         }
         if let ControlFlow::Break(found) = self.adopt_operation(step) {
             return found;
+        }
+        if let Some(adopted) = Self::adopt_counts(step) {
+            return Some(adopted);
         }
         if let Some(tag) = experiment_of(step.state, now, incident) {
             return Some(tag);
@@ -380,11 +390,28 @@ fn intent(incident: &Incident) -> Intent {
     Intent::Incident(incident.id.clone())
 }
 
-impl Step<'_> {
+impl<'a> Step<'a> {
     /// The configuration of the application's repository.
     fn fleet(&self) -> Option<&Fleet> {
         let effective = self.sources.effective.get(&self.application.repository)?;
         Some(&effective.fleet)
+    }
+
+    /// The file of an Application at the head, if a repair may scale single clusters in it.
+    fn definition_of(&self, application: &Application) -> Option<&'a SourceFile> {
+        let class = self.incident.class;
+        let may_scale =
+            class.is_failover() || (class.signal().is_some() && application.scales_each_cluster());
+        let head = self.sources.at_head(self.state, &application.repository)?;
+        let file = head
+            .snapshot
+            .as_ref()?
+            .config
+            .files
+            .get(&application.location.file);
+        file.filter(|_| {
+            may_scale && application.deployer.is_none() && self.state.supports(Feature::Failover)
+        })
     }
 
     fn head_tree(&self) -> Option<TreeId> {

@@ -21,7 +21,7 @@ use std::ops::ControlFlow;
 pub(super) fn operation_of(plan: &Plan) -> Option<&str> {
     match plan.action.footprint() {
         Footprint::Operation(name) => Some(name),
-        Footprint::Files(_) | Footprint::Value(_) => None,
+        Footprint::Files(_) | Footprint::Value(_) | Footprint::Counts(_) => None,
     }
 }
 

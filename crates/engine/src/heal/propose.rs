@@ -66,7 +66,11 @@ impl Remediation {
             // The head may have gained a reader of the files, for which nobody has approved.
             if incident.is_approved() && step.head()? != plan.parent {
                 let history = self.history(step)?;
-                match self.decide_case(step, &history) {
+                let decision = match incident.class.is_failover() {
+                    true => self.decide_admitted(step, &history)?,
+                    false => self.decide_case(step, &history),
+                };
+                match decision {
                     Decision::Try(edits) => return self.request_trial(step, edits),
                     Decision::Act(new) if new.also_changes != plan.also_changes => {
                         return Some(replan(
@@ -140,8 +144,9 @@ impl Remediation {
         let tree = step.head_tree();
         // Reverting a rung restores the first tree too.
         let is_first = |tree| tree == incident.suspect_tree && incident.attempts.is_empty();
-        // No other commit conflicts with the file of an operation, and `adopt_operation` sees its merge.
-        if head == plan.parent || tree.is_none_or(is_first) || operation_of(plan).is_some() {
+        // `adopt_operation` and `adopt_counts` see the merges of their plans.
+        let is_adopted = operation_of(plan).is_some() || !plan.action.counts().is_empty();
+        if head == plan.parent || tree.is_none_or(is_first) || is_adopted {
             return Some(ProposalState::Mergeable);
         }
         if let Some((at, state)) = last_look

@@ -33,6 +33,8 @@ impl Remediation {
     fn record(&mut self, step: &Step<'_>, transition: &Transition) -> Option<Record> {
         let escalated_for = self.decisions.escalated_for.take();
         let escalation = match transition {
+            // A record holds the case of one application.
+            _ if step.incident.class.is_failover() => return None,
             Transition::Plan { .. } | Transition::Wait { plan: Some(_), .. } => None,
             Transition::End {
                 outcome: OutcomeKind::Escalated,

@@ -1,6 +1,6 @@
 //! Incidents that signals open, such as a load surge, its end, or nearly full memory.
 
-use super::{Healer, Remediation, Step, end};
+use super::{Healer, Remediation, Step, end, failover};
 use crate::deployed::{DeployPhase, Deployed};
 use crate::{Facts, Intent, MemberState, Outbox};
 use regraft_model::boundary::Duty;
@@ -10,7 +10,7 @@ use regraft_model::{
     Class, ClusterName, Incident, Plan, Revision, Seconds, Signal, SignalClass, TargetKey,
     Timestamp,
 };
-use regraft_remedy::{Told, before_leak, bottleneck, is_due, people_know};
+use regraft_remedy::{Told, before_leak, bottleneck, has_floor, is_due, people_know};
 use regraft_state::command::{Command, Fault, Transition};
 
 /// How long a schedule or a forecast waits for the files of an application that regraft has just found.
@@ -72,6 +72,13 @@ impl Healer {
                     class,
                     &signals,
                 )
+                || (class.is_failover()
+                    && !failover::needs_incident(
+                        facts,
+                        (status, application),
+                        (class, &signals),
+                        out,
+                    ))
             {
                 continue;
             }
@@ -152,7 +159,8 @@ impl Remediation {
             SignalClass::SurgeOver => "the load came back",
             SignalClass::LoadAhead => "the forecast no longer expects extra load",
             SignalClass::Scheduled => "no schedule requires extra pods any more",
-            SignalClass::AheadOver => "the extra pods are needed again",
+            SignalClass::Failover => "no cluster needs more pods for a lost one any more",
+            SignalClass::AheadOver | SignalClass::FailoverOver => "the extra pods are needed again",
             SignalClass::Security => "its security events no longer apply",
             SignalClass::Leak => "its memory has stopped growing",
             SignalClass::OutOfMemory => "its containers are no longer OOM-killed",
@@ -215,7 +223,7 @@ fn is_being_reverted(state: &MemberState, cluster: &ClusterName, signal: &Signal
     })
 }
 
-/// Whether a signal asks for fewer pods while another cluster is suspended, or still needs those of this workload: all share the
+/// Whether a signal asks for fewer pods while another cluster is suspended, or still needs those of this workload: without a floor, all share the
 /// replica count, and the weights of a route. If a cluster has no metrics, the guards wait and then escalate.
 fn is_needed_elsewhere(state: &MemberState, status: &TargetStatus, signal: &Signal) -> bool {
     let agrees = |other: &Signal| other.workload == signal.workload && other.says(signal.class);
@@ -223,7 +231,10 @@ fn is_needed_elsewhere(state: &MemberState, status: &TargetStatus, signal: &Sign
         .assignments_of(&status.key.application)
         .map(|assignment| &assignment.target);
     let mut others = all.filter(|target| **target != status.key);
+    let application = || state.application(&status.key.application);
     (signal.class.is_over() || signal.class == SignalClass::BackendRecovered)
+        && !application()
+            .is_some_and(|application| has_floor(application, &status.key.cluster, signal))
         && others.any(|target| {
             state.statuses.get(target).is_none_or(|reported| {
                 let signals = if signal.class.is_measured() {

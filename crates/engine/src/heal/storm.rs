@@ -34,6 +34,7 @@ impl Step<'_> {
         }
         storm_against(self.incident, &statuses, &policy, self.now)
             .filter(|_| self.incident.request.is_none() && !self.incident.was_made_worse())
+            .filter(|_| !self.incident.class.is_failover())
             .filter(|_| !self.state.is_planted(Bug::StormIgnored))
     }
 

@@ -10,11 +10,14 @@ use super::{Healer, Remediation, Step};
 use crate::deployed::{VETO_WINDOW, value_of};
 use crate::{Bug, Facts, Intent, MemberState, Outbox, Rendered, Sources};
 use regraft_model::git::History;
-use regraft_model::plan::{Action, Adjustment, Delivery, Footprint};
-use regraft_model::{Commit, Incident, InvariantId, Plan, Revision, Seconds, Timestamp};
+use regraft_model::plan::{Action, Adjustment, Count, Delivery, Footprint};
+use regraft_model::{
+    ApplicationName, Commit, Incident, InvariantId, Plan, Revision, Seconds, Timestamp,
+};
 use regraft_remedy::operation::REVERTED_WITHIN;
-use regraft_remedy::{PLAN_TRAILER, identity, inputs_are_back, undone};
+use regraft_remedy::{PLAN_TRAILER, floor_of, identity, inputs_are_back, undone};
 use regraft_state::command::Command;
+use serde_json::Value;
 
 /// The leader records the head of a fresh commit within this time.
 const HEAD_LAG: Seconds = Seconds(10);
@@ -25,6 +28,16 @@ pub(super) struct AtHead<'a> {
     now: Timestamp,
     state: &'a MemberState,
     sources: &'a Sources,
+}
+
+/// How a count of a plan stands at the head.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CountState {
+    /// As before the plan.
+    Unchanged,
+    /// As the plan sets it.
+    Changed,
+    Other,
 }
 
 /// Records a veto for each committed repair that a person has undone.
@@ -77,18 +90,32 @@ impl<'a> AtHead<'a> {
     pub(super) fn has_undone(self, plan: &Plan, committed_at: Timestamp) -> bool {
         match plan.action.footprint() {
             Footprint::Files(_) => {
-                self.rendered(plan).is_some_and(|rendered| {
+                self.rendered(&plan.application).is_some_and(|rendered| {
                     undone(plan, &rendered.files) || inputs_are_back(plan, rendered.digests.iter())
                 }) && !self.is_taken_back(plan)
             }
             Footprint::Value(change) => {
                 self.now < committed_at.plus(VETO_WINDOW)
                     && self
-                        .rendered(plan)
+                        .rendered(&plan.application)
                         .and_then(|rendered| value_of(rendered, &change))
                         .as_ref()
                         == Some(&change.from)
                     && !self.has_own_take_back(plan, committed_at, &change)
+            }
+            Footprint::Counts(counts) => {
+                self.now < committed_at.plus(VETO_WINDOW)
+                    && counts.iter().any(|count| {
+                        self.state_of(count) == Some(CountState::Unchanged)
+                            && !self.has_newer_plan(committed_at, |newer| {
+                                newer.id != plan.id
+                                    && newer
+                                        .action
+                                        .counts()
+                                        .iter()
+                                        .any(|other| other.is_same_place(count))
+                            })
+                    })
             }
             Footprint::Operation(name) => {
                 // A person who deletes the old file of a one-time operation only tidies up.
@@ -127,22 +154,54 @@ impl<'a> AtHead<'a> {
                     == (&change.object, &change.field, &change.from)
             })
         };
-        let incidents = self.state.incidents.values();
-        let mut incidents = incidents.filter(|incident| incident.application == plan.application);
-        incidents.any(|incident| {
+        self.has_newer_plan(committed_at, |newer| {
+            newer.application == plan.application && restores(newer)
+        })
+    }
+
+    fn has_newer_plan(self, committed_at: Timestamp, is_meant: impl Fn(&Plan) -> bool) -> bool {
+        self.state.incidents.values().any(|incident| {
             // regraft may have pushed a commit that nobody has recorded yet.
             let is_pending = incident.committed_at.is_none() && incident.is_open();
             let pending = incident.plan.iter().filter(|_| is_pending);
             let newer = incident.repairs().filter(|repair| repair.at > committed_at);
-            newer.map(|repair| repair.plan).chain(pending).any(restores)
+            newer
+                .map(|repair| repair.plan)
+                .chain(pending)
+                .any(&is_meant)
         })
     }
 
-    /// The files of a plan's application; none until this member has read those of the head.
-    fn rendered(self, plan: &Plan) -> Option<&'a Rendered> {
-        let application = self.sources.application(&plan.application)?;
+    /// How a count stands; none unless this member has read the place that holds it.
+    pub(super) fn state_of(self, count: &Count) -> Option<CountState> {
+        let application = self.sources.application(&count.target.application)?;
+        let (value, [from, to]) = match count.floor {
+            Some(floor) => {
+                self.sources
+                    .at_head(self.state, &application.repository)
+                    .filter(|head| head.is_valid())?;
+                (
+                    floor_of(application, count).map(Value::from),
+                    [floor.from, floor.to],
+                )
+            }
+            None => {
+                let value = value_of(self.rendered(&application.name)?, &count.adjustment());
+                (value, [count.scale.from, count.scale.to].map(Some))
+            }
+        };
+        Some(match value {
+            value if value == to.map(Value::from) => CountState::Changed,
+            value if value == from.map(Value::from) => CountState::Unchanged,
+            _ => CountState::Other,
+        })
+    }
+
+    /// The files of an application; none until this member has read those of the head.
+    fn rendered(self, name: &ApplicationName) -> Option<&'a Rendered> {
+        let application = self.sources.application(name)?;
         let tree = self.sources.head_tree(self.state, application)?;
-        let rendered = self.sources.rendered.get(&plan.application)?;
+        let rendered = self.sources.rendered.get(name)?;
         (rendered.tree == tree).then_some(rendered)
     }
 }
@@ -185,6 +244,8 @@ pub(super) fn is_reverted_in(history: &History, plan: &Plan) -> bool {
     match plan.action.footprint() {
         // The caller has seen that the head lacks its effect.
         Footprint::Operation(_) => true,
+        // The history of one application does not show them.
+        Footprint::Counts(_) => false,
         Footprint::Files(_) | Footprint::Value(_) => {
             let is_veto = |revert: &Commit| {
                 revert.trailer(PLAN_TRAILER).is_none()

@@ -34,7 +34,9 @@ pub(crate) use focus::top_suspects;
 pub(crate) use nearby::Nearby;
 pub(crate) use parts::name_after_workloads;
 pub(crate) use readings::{Readings, RequestSeries};
-pub(crate) use replicas::{probe_rates, workloads, workloads_of};
+pub(crate) use replicas::{
+    DesiredReplicas, MinReplicas, min_replicas, probe_rates, workloads, workloads_of,
+};
 pub(crate) use services::services;
 pub(crate) use signals::{reportable_signals, signals};
 pub(crate) use thrash::thrashing;

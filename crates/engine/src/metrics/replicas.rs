@@ -5,13 +5,14 @@ use crate::cache::Autoscaler;
 use crate::experiments::experiments;
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_diff::scale_targets;
-use regraft_model::plan::{Bound, Purpose, Scale, replicas_of};
+use regraft_model::plan::{Bound, Purpose, Scale};
 use regraft_model::probes::ProbeRates;
 use regraft_model::workload::{Owns, Pods};
 use regraft_model::{Application, Incident, Object, ObjectKey, Seconds, SignalClass, Timestamp};
-use regraft_remedy::{Raised, is_unwanted, most, raised, unwanted_since};
+use regraft_remedy::{Raised, in_cluster, is_unwanted, most, raised_in, unwanted_since};
 use regraft_signals::metrics::Learning;
 use regraft_signals::monitor::{Floor, ImpactContext, Scaler, TOLD_APART, Workload};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Steps of forecasts. Metrics with a long interval get the long step, so that each step has a sample.
@@ -54,7 +55,7 @@ pub(crate) fn workloads_of(
     let Some(rendered) = target.base() else {
         return Vec::new();
     };
-    let (git, observed) = (DesiredReplicas::of(rendered), target.observed);
+    let (git, observed) = (DesiredReplicas::of(target, rendered), target.observed);
     let has_experiment = !experiments(target).is_empty();
     let of = |key: &ObjectKey| {
         let autoscaler = autoscalers.get(key);
@@ -162,7 +163,7 @@ fn scaled_by(
         !class.is_some_and(|class| class.is_ahead() || harmless.contains(&class))
     };
     let is_calm = !target.state.open_incidents(application).any(is_fault);
-    let raised = raised(incidents, application, object, Bound::Most, replicas);
+    let raised = raised_in(incidents, target.key, object, Bound::Most, replicas);
     Workload {
         replicas,
         raised_from: raised.map(|raised| raised.from),
@@ -231,10 +232,10 @@ pub(crate) fn min_replicas(
         None if git.decides(observed, key) => (key, Bound::Most),
         None => return None,
     };
-    let found = git.objects.get(object).copied()?;
+    let found = git.objects.get(object)?;
     let replicas = bound.of(found);
     let incidents = target.state.incidents.values();
-    let raised = raised(incidents, &git.application.name, object, bound, replicas);
+    let raised = raised_in(incidents, target.key, object, bound, replicas);
     let original = raised.map_or(replicas, |raised| raised.from);
     let most = if keeps_enough_incidents(target) {
         most(git.application, found, bound, original)
@@ -315,14 +316,18 @@ pub(crate) fn workloads(rendered: &Rendered) -> impl Iterator<Item = &ObjectKey>
 /// The replicas of an application in Git, indexed once for all of its workloads.
 pub(crate) struct DesiredReplicas<'a> {
     pub(crate) application: &'a Application,
-    objects: BTreeMap<ObjectKey, &'a Object>,
+    /// With the counts of the target's cluster.
+    objects: BTreeMap<ObjectKey, Cow<'a, Object>>,
     /// The workloads that an autoscaler in Git scales.
     scaled: BTreeSet<ObjectKey>,
 }
 
 impl<'a> DesiredReplicas<'a> {
-    pub(crate) fn of(rendered: &'a Rendered) -> Self {
+    pub(crate) fn of(target: Target<'_>, rendered: &'a Rendered) -> Self {
+        // The Application's counts change without its files, which are read again a moment later.
+        let application = target.application().unwrap_or(&rendered.application);
         let objects = rendered.objects.iter();
+        let objects = objects.map(|object| in_cluster(application, &target.key.cluster, object));
         Self {
             application: &rendered.application,
             objects: objects.map(|object| (object.key(), object)).collect(),
@@ -331,7 +336,11 @@ impl<'a> DesiredReplicas<'a> {
     }
 
     pub(crate) fn replicas(&self, object: &ObjectKey) -> Option<u32> {
-        self.objects.get(object).copied().map(replicas_of)
+        self.count(object, Bound::Most)
+    }
+
+    pub(crate) fn count(&self, object: &ObjectKey, bound: Bound) -> Option<u32> {
+        self.objects.get(object).map(|object| bound.of(object))
     }
 
     /// Whether Git alone decides how many pods a workload has, and more of them can share its load. An autoscaler or a

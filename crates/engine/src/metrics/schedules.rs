@@ -55,7 +55,10 @@ pub(crate) fn schedule_signals(target: Target<'_>, rendered: &Rendered) -> Sched
     let Some(observed) = target.observed.filter(|_| is_relevant) else {
         return scheduled;
     };
-    let (git, autoscalers) = (DesiredReplicas::of(rendered), observed.autoscalers());
+    let (git, autoscalers) = (
+        DesiredReplicas::of(target, rendered),
+        observed.autoscalers(),
+    );
     for key in workloads(rendered) {
         let demand = Demand::of(schedules, key, target.now);
         if demand.now.is_some() {
@@ -67,7 +70,7 @@ pub(crate) fn schedule_signals(target: Target<'_>, rendered: &Rendered) -> Sched
         let is_held = minimum.raised.is_some_and(|raised| match raised.purpose {
             Purpose::Schedule => true,
             Purpose::Forecast => lacks_forecast(target, key),
-            Purpose::Load => false,
+            Purpose::Load | Purpose::Failover => false,
         });
         if is_held {
             scheduled.held.insert(key.clone());

@@ -61,7 +61,7 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
     let unseen = || "regraft cannot reach the cluster, so it does not read its metrics".to_owned();
     let measured = target.measured.ok_or_else(unseen)?;
     let patience = target.patience();
-    let (git, observed) = (DesiredReplicas::of(rendered), target.observed);
+    let (git, observed) = (DesiredReplicas::of(target, rendered), target.observed);
     let autoscalers = observed.map(ObservedCluster::autoscalers);
     let autoscalers = autoscalers.unwrap_or_default();
     let of = |key: &ObjectKey| {

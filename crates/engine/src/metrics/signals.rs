@@ -2,10 +2,11 @@
 //!
 //! Guarantees: while an open incident needs metrics that are missing, the signals are unknown, never empty.
 
-use super::replicas::workloads;
+use super::replicas::{DesiredReplicas, workloads};
 use super::schedules::{ScheduleSignals, schedule_signals};
 use super::strain::{scale_back_signals, shows_strain, strain_signals};
 use super::survey::{is_surveyed, shows_surveyed, survey_signals};
+use crate::assess::ends_failover;
 use crate::{Bug, Feature, Target, planted};
 use regraft_detect::{Killed, killed_for_memory};
 use regraft_model::finding::SyncState;
@@ -208,7 +209,14 @@ fn oom_signal(target: Target<'_>, key: &ObjectKey) -> Option<Signal> {
 pub(crate) fn reportable_signals(target: Target<'_>, state: SyncState) -> Option<Vec<Signal>> {
     match state {
         SyncState::Suspended | SyncState::Unknown | SyncState::Unreachable => None,
-        SyncState::Synced | SyncState::OutOfSync | SyncState::Blocked => signals(target),
+        SyncState::Synced | SyncState::OutOfSync | SyncState::Blocked => {
+            let mut signals = signals(target)?;
+            if signals.iter().any(|signal| signal.class.is_over()) {
+                let git = DesiredReplicas::of(target, target.base()?);
+                signals.retain(|signal| !ends_failover(target, &git, signal));
+            }
+            Some(signals)
+        }
     }
 }
 

@@ -166,7 +166,7 @@ pub(super) fn scale_back_signals(target: Target<'_>, rendered: &Rendered) -> Vec
             .eased_since?;
         let minimum = min_replicas(
             target,
-            &DesiredReplicas::of(rendered),
+            &DesiredReplicas::of(target, rendered),
             observed,
             Some(&observed.autoscaler_of(key)?),
             key,
@@ -220,7 +220,7 @@ impl<'a> WorkloadContext<'a> {
     pub(super) fn ask_for_pods(&self, signal: &mut Signal, times: f64) {
         let autoscaler = self.observed.autoscaler_of(self.key);
         if autoscaler.is_none()
-            && !DesiredReplicas::of(self.rendered).decides(self.observed, self.key)
+            && !DesiredReplicas::of(self.target, self.rendered).decides(self.observed, self.key)
         {
             return;
         }

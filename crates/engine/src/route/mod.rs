@@ -122,6 +122,7 @@ impl Engine {
             Event::Acted(outcome) => {
                 if let Some(parts) = targets.get_mut(&outcome.target) {
                     parts.operate.acted(now, &outcome, out);
+                    parts.sync.held_counts.acted(&outcome, out);
                 }
             }
             Event::Measured {
@@ -165,7 +166,16 @@ impl Engine {
                 target,
                 workload,
                 told: baselines,
-            } => metrics.recalled(&target, &workload, &baselines, out),
+            } => {
+                metrics.recalled(&target, &workload, &baselines, out);
+                if let Some(parts) = targets
+                    .get_mut(&target)
+                    .filter(|_| !state.unreachable.is_empty())
+                {
+                    parts.assess.shared_loads.recalled(&workload, &baselines);
+                    out.queue.targets.insert(target);
+                }
+            }
             Event::HistoryRead {
                 incident,
                 from,

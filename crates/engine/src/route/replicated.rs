@@ -126,8 +126,12 @@ impl Engine {
                 if deployer.is_some_and(|deployer| deployer.changed_side.is_some()) {
                     (self.discovery.is_due, self.out.queue.resync) = (true, true);
                 }
+                let was_unreachable = self.state.unreachable.contains(&target);
                 if self.state.index_status(&target) {
                     self.out.queue.add_cluster(&self.state, &target.cluster);
+                }
+                if was_unreachable != self.state.unreachable.contains(&target) {
+                    self.enqueue_failovers(&target);
                 }
             }
             prefix::SYNCS => self.out.queue.add_application(&self.state, &rest.into()),
@@ -139,6 +143,20 @@ impl Engine {
             | prefix::RETIRED_SOURCES
             | prefix::BAD_VERSIONS => self.out.queue.add_all(&self.state),
             _ => {}
+        }
+    }
+
+    /// Queues the targets that may get or lose the users of a target.
+    fn enqueue_failovers(&mut self, target: &TargetKey) {
+        let moves_users = |key: &TargetKey| {
+            let application = self.sources.application(&key.application);
+            let failover =
+                application.and_then(|application| application.policy.scaling.failover.as_ref());
+            failover.is_some_and(|failover| failover.includes(&target.cluster))
+        };
+        if moves_users(target) {
+            let concerned = self.state.my_targets().filter(|key| moves_users(key));
+            self.out.queue.targets.extend(concerned.cloned());
         }
     }
 

@@ -3,6 +3,7 @@
 use super::Syncer;
 use super::apply::Work;
 use super::conflicts::is_drift;
+use super::counts::{has_new_count, with_counts};
 use super::release::{record, release_not_ready};
 use super::waves::{between_waves, has_running_container};
 use crate::deployed::SyncResult;
@@ -76,6 +77,7 @@ impl Syncer {
             && let Some(held) = self.held(target, rendered, out)
         {
             self.release.note_held();
+            self.held_counts.write(target, out);
             return render_errors(rendered).unwrap_or(held);
         }
         if self.release.forget_stale_inspection() {
@@ -141,7 +143,11 @@ impl Syncer {
             && comparison
                 .out_of_sync
                 .iter()
-                .any(|(_, paths)| is_drift(paths));
+                .any(|(_, paths)| is_drift(paths))
+            && !comparison
+                .out_of_sync
+                .iter()
+                .any(|(key, paths)| has_new_count(key, paths));
         let is_template = |path: &String| path.trim_start_matches('.').starts_with("spec.template");
         let mut drifted = comparison.out_of_sync.iter();
         let undoes_rollout = drifted.any(|(_, paths)| paths.iter().any(is_template));
@@ -198,7 +204,11 @@ impl Syncer {
             revision: &rendered.revision,
             application,
             installation: &rendered.installation,
-            objects: &observed.placed(&rendered.objects),
+            objects: &with_counts(
+                observed.placed(&rendered.objects),
+                (application, &target.key.cluster),
+                Some(&rendered.installation),
+            ),
             complete: completeness(target, rendered),
             sources: &rendered.sources,
             doubts: &rendered.doubts,

@@ -9,6 +9,7 @@ mod apply;
 mod backoff;
 mod compare;
 mod conflicts;
+mod counts;
 mod hold;
 mod preview;
 mod release;
@@ -47,6 +48,7 @@ pub(crate) struct Syncer {
     in_flight: Option<InFlight>,
     known_equal: BTreeMap<ObjectKey, KnownEqual>,
     pub(crate) release: ReleaseState,
+    pub(crate) held_counts: counts::HeldCounts,
     /// The edge has confirmed that the inventory is empty.
     released: bool,
     /// Writes that failed.
@@ -107,11 +109,13 @@ impl Syncer {
     /// The apply in flight was stopped.
     pub(crate) fn stop(&mut self) {
         self.in_flight = None;
+        self.held_counts = counts::HeldCounts::default();
     }
 
     /// The cluster disconnected or reconnected.
     pub(crate) fn interrupt(&mut self) {
         self.in_flight = None;
+        self.held_counts = counts::HeldCounts::default();
         self.known_equal.clear();
         self.release = ReleaseState::default();
         self.failed.interrupt();

@@ -40,6 +40,9 @@ pub(crate) fn preview(
         objects,
     );
     let objects = adapted.as_deref().unwrap_or(objects);
+    let installation = state.installation.as_deref();
+    let objects =
+        &*super::counts::with_counts(objects.into(), (application, cluster), installation);
     let placed = observed.map(|observed| observed.placed(objects));
     let objects = placed.as_deref().unwrap_or(objects);
     let mut scaled = scale_targets(objects);

@@ -543,6 +543,7 @@ fn the_checker_refuses_an_edit_that_does_more_than_skip_the_version() {
         basis: Basis::Verified,
         knows_troubles: true,
         knows_bots: true,
+        definition: None,
         git_host: None,
         statuses: &shop.view().statuses,
         incidents: &[],

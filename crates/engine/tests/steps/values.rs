@@ -202,6 +202,7 @@ fn several_values_of_a_chart_come_in_one_edit_of_its_values() {
             basis: Basis::Verified,
             knows_troubles: true,
             knows_bots: true,
+            definition: None,
             git_host: None,
             statuses: &view.statuses,
             incidents: &[incident],

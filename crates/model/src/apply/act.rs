@@ -16,6 +16,7 @@ use crate::source::Revision;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Reason of an eviction that a PodDisruptionBudget refuses for now.
 pub const DISRUPTION_BUDGET: &str = "DisruptionBudget";
@@ -88,6 +89,15 @@ pub enum Act {
         /// The node itself, or its Machine.
         machine: ObjectKey,
     },
+    /// Set only the replica counts of an object, while a commit that changes more of it is held back.
+    Scale {
+        /// The object.
+        object: ObjectKey,
+        /// Its API version.
+        api_version: String,
+        /// The counts, by their field of `spec`.
+        counts: BTreeMap<String, u32>,
+    },
 }
 
 /// One request to the API server.
@@ -112,6 +122,7 @@ impl Act {
             Self::Evict(pod) | Self::Release(pod) | Self::Restore(pod) => pod.key(),
             Self::Create(object) | Self::Delete(object) => object.key(),
             Self::Replace { machine, .. } => machine.clone(),
+            Self::Scale { object, .. } => object.clone(),
         }
     }
 
@@ -128,6 +139,7 @@ impl Act {
             Self::Create(_) => "create",
             Self::Delete(_) => "delete",
             Self::Replace { .. } => "replace",
+            Self::Scale { .. } => "scale",
         }
     }
 
@@ -139,6 +151,11 @@ impl Act {
             Self::Replace { machine, .. } if !machine.group.is_empty() => {
                 KindVersion::new(&format!("{}/v1beta2", machine.group), &machine.kind)
             }
+            Self::Scale {
+                object,
+                api_version,
+                ..
+            } => KindVersion::new(api_version, &object.kind),
             _ => KindVersion::new("v1", &self.key().kind),
         }
     }
@@ -173,6 +190,7 @@ impl ActRequest {
                     ));
                 }
             },
+            Act::Scale { counts, .. } => live.and_then(|live| self.scale(live, counts)),
             Act::Delete(_) => live
                 .filter(|object| self.owns(object) && !is_terminating(object))
                 .map(|object| Write::Delete(object.uid().to_owned())),
@@ -202,6 +220,18 @@ impl ActRequest {
                 }
             },
         })
+    }
+
+    /// Only an object of the request's application gets the counts.
+    fn scale(&self, live: &Object, counts: &BTreeMap<String, u32>) -> Option<Write> {
+        let is_ours = live.label(APPLICATION_LABEL) == Some(self.target.application.as_str())
+            && live.annotation(INSTALLATION_ANNOTATION) == Some(&self.installation);
+        let differs = counts
+            .iter()
+            .any(|(field, count)| live.0["spec"][field] != *count);
+        let seen =
+            json!({"uid": live.uid(), "resourceVersion": live.text("/metadata/resourceVersion")});
+        (is_ours && differs).then(|| Write::Patch(json!({"metadata": seen, "spec": counts})))
     }
 
     fn has_marked(&self, object: &Object) -> bool {

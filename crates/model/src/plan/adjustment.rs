@@ -1,7 +1,6 @@
 //! Repairs that give one field of one object another value.
 
-use super::Action;
-use super::scale::Bound;
+use super::{Action, Bound, Count, Scale};
 use crate::field::{FieldPath, Step};
 use crate::object::{Object, ObjectKey, RESTART_ANNOTATION};
 use crate::signal::Signal;
@@ -58,6 +57,7 @@ impl Action {
         match self {
             Self::Set(setting) => setting.values.clone(),
             Self::TakeBack(back) => back.values.clone(),
+            Self::Rescale(rescale) => rescale.counts.iter().map(Count::adjustment).collect(),
             _ => self.adjustment().into_iter().collect(),
         }
     }
@@ -73,12 +73,7 @@ impl Action {
             Self::Rollback(_) | Self::Operate(_) => return None,
             Self::Set(setting) => return setting.values.first().cloned(),
             Self::TakeBack(back) => return back.values.first().cloned(),
-            Self::Scale(scale) => (
-                scale.object(),
-                field(&["spec", scale.bound.field(scale.object())]),
-                scale.from.into(),
-                scale.to.into(),
-            ),
+            Self::Scale(_) | Self::Rescale(_) => return self.scale().map(Scale::adjustment),
             Self::Restart(restart) => (
                 &restart.workload,
                 field(&restart.workload.workload_kind().template_path(&[
@@ -121,7 +116,7 @@ impl Action {
     pub fn subject(&self) -> Option<ObjectKey> {
         match self {
             Self::Rollback(_) => None,
-            Self::Scale(scale) => Some(scale.workload.clone()),
+            Self::Scale(_) | Self::Rescale(_) => Some(self.scale()?.workload.clone()),
             Self::Restart(restart) => Some(restart.workload.clone()),
             Self::MemoryLimit(limit) => Some(limit.workload.clone()),
             Self::Set(setting) => Some(setting.subject.clone()),

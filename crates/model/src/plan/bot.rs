@@ -27,7 +27,7 @@ impl Action {
     pub fn bot_release(&self) -> Option<&BotRelease> {
         match self.footprint() {
             Footprint::Files(files) => files.bot.as_deref(),
-            Footprint::Value(_) | Footprint::Operation(_) => None,
+            Footprint::Value(_) | Footprint::Operation(_) | Footprint::Counts(_) => None,
         }
     }
 

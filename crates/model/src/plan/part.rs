@@ -4,8 +4,10 @@ use crate::source::BlobId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Most bytes of new text in one file: a value with the lines that it needs. Plans are replicated, and hold no files.
+/// Most bytes of new text in one edit: a value with the lines that it needs. Plans are replicated, and hold no files.
 pub const MAX_NEW_BYTES: usize = 4096;
+/// Most bytes of new text in one file, when a commit joins the edits of many applications.
+const MAX_JOINED_BYTES: usize = 16 * MAX_NEW_BYTES;
 
 /// Some bytes of a file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,7 +22,7 @@ pub enum Part {
         /// The byte after the last.
         end: usize,
     },
-    /// Bytes that Git does not hold, at most [`MAX_NEW_BYTES`] in a file.
+    /// Bytes that Git does not hold, at most [`MAX_NEW_BYTES`] for each edit.
     New {
         /// The bytes.
         text: String,
@@ -36,6 +38,13 @@ impl Part {
             Part::New { text } => text.len(),
         }
     }
+
+    /// The bytes of new text among some parts.
+    #[must_use]
+    pub fn new_bytes(parts: &[Part]) -> usize {
+        let new = parts.iter().filter(|part| matches!(part, Part::New { .. }));
+        new.map(Part::size).fold(0, usize::saturating_add)
+    }
 }
 
 /// Why a file cannot be assembled.
@@ -45,7 +54,7 @@ pub enum Unmade {
     Missing(BlobId),
     /// A range lies outside its blob.
     Short(BlobId),
-    /// The new text exceeds [`MAX_NEW_BYTES`].
+    /// The file has too much new text.
     TooMuchText(usize),
 }
 
@@ -57,7 +66,7 @@ impl fmt::Display for Unmade {
             Unmade::TooMuchText(bytes) => {
                 write!(
                     f,
-                    "the plan adds {bytes} bytes of new text; the limit is {MAX_NEW_BYTES}"
+                    "the plan adds {bytes} bytes of new text; the limit is {MAX_JOINED_BYTES}"
                 )
             }
         }
@@ -69,15 +78,13 @@ impl std::error::Error for Unmade {}
 /// Concatenates the parts. `held` returns the bytes of a blob.
 ///
 /// # Errors
-/// A blob is not there or too short, or there is more new text than [`MAX_NEW_BYTES`].
+/// A blob is not there or too short, or there is too much new text.
 pub fn assemble<'b>(
     parts: &[Part],
     held: impl Fn(&BlobId) -> Option<&'b [u8]>,
 ) -> Result<Vec<u8>, Unmade> {
-    let is_new = |part: &&Part| matches!(part, Part::New { .. });
-    let new = parts.iter().filter(is_new).map(Part::size);
-    let new = new.fold(0, usize::saturating_add);
-    if new > MAX_NEW_BYTES {
+    let new = Part::new_bytes(parts);
+    if new > MAX_JOINED_BYTES {
         return Err(Unmade::TooMuchText(new));
     }
     let mut bytes = Vec::new();
@@ -137,11 +144,11 @@ mod tests {
     }
 
     #[test]
-    fn a_file_gets_no_more_new_text_than_a_value_needs() {
-        let half = "x".repeat(MAX_NEW_BYTES / 2);
+    fn a_file_gets_only_a_limited_amount_of_new_text() {
+        let half = "x".repeat(MAX_JOINED_BYTES / 2);
         let made = |parts: &[Part]| assemble(parts, |_| None).map(|bytes| bytes.len());
-        assert_eq!(made(&[new(&half), new(&half)]), Ok(MAX_NEW_BYTES));
+        assert_eq!(made(&[new(&half), new(&half)]), Ok(MAX_JOINED_BYTES));
         let more = made(&[new(&half), new(&half), new("y")]);
-        assert_eq!(more, Err(Unmade::TooMuchText(MAX_NEW_BYTES + 1)));
+        assert_eq!(more, Err(Unmade::TooMuchText(MAX_JOINED_BYTES + 1)));
     }
 }

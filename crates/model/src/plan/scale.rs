@@ -1,5 +1,7 @@
 //! A change of how many pods a workload has: of its own `replicas`, or of one of its autoscaler's bounds.
 
+use super::Adjustment;
+use crate::field::{FieldPath, Step};
 use crate::object::{Object, ObjectKey};
 use crate::text::counted;
 use crate::words;
@@ -49,6 +51,8 @@ words! {
         Forecast => "forecast",
         /// A configured schedule.
         Schedule => "schedule",
+        /// The load of a lost cluster; since format 6.
+        Failover => "failover",
     }
 }
 
@@ -62,7 +66,38 @@ impl Scale {
     /// Whether it follows a forecast or a schedule.
     #[must_use]
     pub fn is_ahead(&self) -> bool {
-        self.purpose != Purpose::Load
+        matches!(self.purpose, Purpose::Forecast | Purpose::Schedule)
+    }
+
+    /// Whether it adds pods.
+    #[must_use]
+    pub const fn is_raise(&self) -> bool {
+        self.to > self.from
+    }
+
+    /// The field that it changes.
+    #[must_use]
+    pub fn adjustment(&self) -> Adjustment {
+        let object = self.object();
+        let steps = ["spec", self.bound.field(object)].map(|name| Step::Field(name.to_owned()));
+        Adjustment {
+            object: object.clone(),
+            field: FieldPath::new(steps.to_vec()),
+            from: self.from.into(),
+            to: self.to.into(),
+        }
+    }
+
+    /// The name of its action.
+    pub(super) fn word(&self) -> &'static str {
+        match (self.purpose, self.to < self.from) {
+            (Purpose::Load, false) => "scale up",
+            (Purpose::Load, true) => "scale down",
+            (Purpose::Forecast | Purpose::Schedule, false) => "scale ahead",
+            (Purpose::Forecast | Purpose::Schedule, true) => "scale back",
+            (Purpose::Failover, false) => "failover",
+            (Purpose::Failover, true) => "failback",
+        }
     }
 
     /// Formats a replica count: `1 replica`, `a maximum of 10 replicas`.

@@ -1,8 +1,8 @@
 //! A plan as it is stored and shown: the fields of every action side by side, in the order they always had.
 
 use super::{
-    Action, BotRelease, Choice, Delivery, Edit, GuardResult, MemoryLimit, Plan, Rejected, Restart,
-    Rollback, Scale, Setting, TakeBack,
+    Action, BotRelease, Choice, Delivery, Edit, GuardResult, MemoryLimit, Plan, Rejected, Rescale,
+    Restart, Rollback, Scale, Setting, TakeBack,
 };
 use crate::config::Mode;
 use crate::id::{ApplicationName, BranchName, IncidentId, PlanId, RepositoryName};
@@ -49,6 +49,8 @@ pub(super) struct Stored {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     take_back: Option<TakeBack>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    rescale: Option<Rescale>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     choice: Option<Choice>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     also_changes: BTreeSet<ApplicationName>,
@@ -73,6 +75,7 @@ enum Word {
     Set,
     Operate,
     TakeBack,
+    Rescale,
 }
 
 impl From<Plan> for Stored {
@@ -99,6 +102,7 @@ impl From<Plan> for Stored {
             set: None,
             operation: None,
             take_back: None,
+            rescale: None,
             choice: plan.choice,
             also_changes: plan.also_changes,
             chart_version: plan.chart_version,
@@ -134,6 +138,9 @@ impl From<Plan> for Stored {
             Action::TakeBack(back) => {
                 (stored.action, stored.take_back) = (Word::TakeBack, Some(back))
             }
+            Action::Rescale(rescale) => {
+                (stored.action, stored.rescale) = (Word::Rescale, Some(rescale));
+            }
         }
         stored
     }
@@ -161,6 +168,7 @@ impl TryFrom<Stored> for Plan {
             Word::Set => Action::Set(stored.set.ok_or("missing field `set`")?),
             Word::Operate => Action::Operate(stored.operation.ok_or("missing field `operation`")?),
             Word::TakeBack => Action::TakeBack(stored.take_back.ok_or("missing field `takeBack`")?),
+            Word::Rescale => Action::Rescale(stored.rescale.ok_or("missing field `rescale`")?),
         };
         Ok(Self {
             id: stored.id,

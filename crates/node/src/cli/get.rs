@@ -5,9 +5,10 @@ use super::listing::{self, Look};
 use super::read::{listed, look, may_be_old, read, status_document};
 use super::table::Width;
 use super::{Exit, Failure, Freshness, ListFormat, complain, complete, output, print};
-use super::{baselines, services};
+use super::{baselines, failover, services};
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
+use regraft_api::FailoverDocument;
 use regraft_api::{ApplicationDocument, MemberDocument, StatusDocument};
 use regraft_member::client::Client;
 use regraft_process::clock;
@@ -183,6 +184,9 @@ async fn nothing(client: &mut Client, args: &GetArgs) -> String {
     if args.kind.kind == Kind::Baselines {
         text.push_str("A cluster shares the baselines of a workload once it has 200 samples. `regraft get services` shows how many it has.\n");
     }
+    if args.kind.kind == Kind::Failover {
+        text = "No cluster has a verified workload yet. `regraft get applications` shows their state.\n".to_owned();
+    }
     if args.kind.kind == Kind::Applications {
         let status = status_document(client, args.freshness).await;
         let status = status.and_then(|document| read::<StatusDocument>(&document));
@@ -208,7 +212,7 @@ fn alone(args: &GetArgs, document: &Value) -> Value {
     let is_one = matches!(args.kind.names(&args.names).as_deref(), Ok([_]));
     let is_in_many = matches!(
         args.kind.kind,
-        Kind::Applications | Kind::Baselines | Kind::Operations | Kind::Services
+        Kind::Applications | Kind::Baselines | Kind::Failover | Kind::Operations | Kind::Services
     );
     match document.as_array().map(Vec::as_slice) {
         Some([one]) if is_one && !is_in_many => one.clone(),
@@ -247,6 +251,11 @@ fn listing(kind: Kind, document: &Value, look: Look) -> Result<(String, String),
         }
         Kind::Baselines => baselines::table(read(document)?, look),
         Kind::Clusters => listing::clusters(read(document)?, look),
+        Kind::Failover => {
+            let rows: Vec<FailoverDocument> = read(document)?;
+            let notes = failover::summary(&rows);
+            return Ok((failover::table(rows, look), notes));
+        }
         Kind::Incidents => listing::incidents(read(document)?, look),
         Kind::Locks => listing::locks(read(document)?, look),
         Kind::Members => {

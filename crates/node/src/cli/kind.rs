@@ -15,6 +15,8 @@ pub(super) enum Kind {
     Baselines,
     #[value(alias = "cluster")]
     Clusters,
+    #[value(alias = "failovers")]
+    Failover,
     #[value(alias = "incident")]
     Incidents,
     #[value(alias = "lock")]
@@ -64,6 +66,7 @@ impl Kind {
             Self::Applications => "applications",
             Self::Baselines => "baselines",
             Self::Clusters => "clusters",
+            Self::Failover => "failovers",
             Self::Incidents => "incidents",
             Self::Locks => "locks",
             Self::Members => "members",
@@ -90,6 +93,7 @@ impl Kind {
             | Self::Repositories
             | Self::Services => "name",
             Self::Incidents | Self::Members => "id",
+            Self::Failover => "lost",
             Self::Locks => "incident",
         }
     }
@@ -207,7 +211,7 @@ mod tests {
     fn a_wrong_kind_is_told_with_the_right_ones() {
         insta::assert_snapshot!(named(&["aplications"]), @r"
         error: invalid value 'aplications' for '[kind]'
-          [possible values: applications, baselines, clusters, incidents, locks, members, operations, repositories, services]
+          [possible values: applications, baselines, clusters, failover, incidents, locks, members, operations, repositories, services]
 
           tip: a similar value exists: 'applications'
         ");

@@ -25,6 +25,7 @@ mod deployer;
 mod describe;
 mod doctor;
 mod drill;
+mod failover;
 mod forge;
 mod gate;
 mod get;

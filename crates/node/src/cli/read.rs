@@ -334,6 +334,7 @@ pub(super) async fn list(
         Kind::Applications => wire::Kind::Applications,
         Kind::Baselines => wire::Kind::Baselines,
         Kind::Clusters => wire::Kind::Clusters,
+        Kind::Failover => wire::Kind::Failover,
         Kind::Incidents => wire::Kind::Incidents,
         Kind::Locks => wire::Kind::Locks,
         Kind::Members => wire::Kind::Members,

@@ -58,6 +58,12 @@ fn a_newcomer_imports_and_gets_a_proposal() {
 
 #[test]
 #[ignore = "needs Argo CD and a network namespace"]
+fn lost_cluster_raises_the_replicas_of_the_other() {
+    crate::lost_cluster::play(Deployer::ArgoCd);
+}
+
+#[test]
+#[ignore = "needs Argo CD and a network namespace"]
 fn bad_releases_are_healed() {
     world::play(
         Deployer::ArgoCd,

@@ -61,6 +61,12 @@ fn a_newcomer_imports_and_gets_a_proposal() {
 
 #[test]
 #[ignore = "needs Flux"]
+fn lost_cluster_raises_the_replicas_of_the_other() {
+    crate::lost_cluster::play(Deployer::Flux);
+}
+
+#[test]
+#[ignore = "needs Flux"]
 fn bad_releases_are_healed() {
     world::play(Deployer::Flux, &[PLAYS, crate::both::PLAYS].concat());
 }

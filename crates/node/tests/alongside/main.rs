@@ -25,6 +25,7 @@ mod delivery;
 mod flux;
 mod generators;
 mod idle;
+mod lost_cluster;
 mod public;
 mod published;
 mod reach;

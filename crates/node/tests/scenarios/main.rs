@@ -15,6 +15,7 @@ mod heal;
 mod helm;
 mod kill;
 mod load;
+mod lost_cluster;
 mod lost_disk;
 mod received;
 mod reconcile;

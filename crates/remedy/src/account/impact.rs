@@ -301,7 +301,10 @@ fn signal_clause(signal: &Signal, tense: Tense) -> String {
     match signal.class {
         S::Surge => format!("{name} {is} overloaded"),
         S::AtMaximum => format!("{name} {is} overloaded at its autoscaler's maximum"),
-        S::SurgeOver | S::AheadOver => format!("The extra pods of {name} {are} no longer needed"),
+        S::Failover => format!("{name} {is} expected to get the users of a lost cluster"),
+        S::SurgeOver | S::AheadOver | S::FailoverOver => {
+            format!("The extra pods of {name} {are} no longer needed")
+        }
         S::LoadAhead => format!("{name} {is} expected to get more load"),
         S::Scheduled => format!("{name} {is} scheduled to run more pods"),
         S::Leak => format!("{name} {is} leaking memory"),

@@ -6,6 +6,7 @@
 mod add_nodes;
 mod circuit_breaker;
 mod cordon;
+pub(crate) mod counts;
 mod cpu_limit;
 mod drain;
 mod evict;

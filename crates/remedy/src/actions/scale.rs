@@ -1,10 +1,11 @@
 //! Changes the replicas of a workload, or a bound of its autoscaler.
 //!
 //! Guarantees: load gives a workload at most the policy's multiple of what a person asked for, and its end restores that number.
-//! Assumptions: the clusters of one application share the value, so the cluster with the highest need decides.
+//! Assumptions: clusters that share the value in the manifests get what the neediest of them needs.
 
+use super::counts::{count, in_cluster, is_scaled_alone, rescale};
 use super::fields::in_git;
-use super::raised::raised;
+use super::raised::{Raised, raised, raised_in};
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
 use crate::guards::{clusters, signals_of};
@@ -15,10 +16,13 @@ use regraft_model::Application;
 use regraft_model::incident::{Outcome, OutcomeKind};
 use regraft_model::plan::{Action, Bound, Purpose, Scale};
 use regraft_model::text::counted;
-use regraft_model::{Incident, Object, ObjectKey, Remedy, Signal, SignalClass, facts};
+use regraft_model::{
+    ClusterName, Incident, Object, ObjectKey, Remedy, Signal, SignalClass, TargetKey, facts,
+};
 use regraft_render::{Rendered, manifests};
+use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct ScaleHorizontal;
 
@@ -38,21 +42,19 @@ impl Repair for ScaleHorizontal {
         if signal.replicas == 0 {
             return Err(trigger.not_for(Remedy::ScaleHorizontal));
         }
-        match &signal.autoscaler {
-            Some(autoscaler) if facts::BOUND.of(signal) == Some(Bound::Least) => {
-                raise_minimum(case, signal, autoscaler)
-            }
-            _ => set_replicas(case, signal.class, signal),
-        }
+        set_replicas(case, signal.class, signal)
     }
 
     fn advice(&self, incident: &Incident) -> String {
         let scale = incident.plan.as_ref().and_then(|plan| plan.action.scale());
-        if scale.is_some_and(|scale| scale.purpose == Purpose::Schedule) {
-            "regraft scales back down when the schedule ends.".to_owned()
-        } else {
-            "regraft scales back down once the load has been low for `scaleBackAfter`.".to_owned()
-        }
+        let when = match scale.map(|scale| scale.purpose) {
+            Some(Purpose::Schedule) => "when the schedule ends",
+            Some(Purpose::Failover) => {
+                "once the lost cluster is back, or if its load does not come"
+            }
+            _ => "once the load has been low for `scaleBackAfter`",
+        };
+        format!("regraft scales back down {when}.")
     }
 }
 
@@ -67,29 +69,98 @@ pub(crate) fn routine_drafts(case: &Case<'_>, class: SignalClass) -> Vec<Result<
     signals.into_iter().map(draft).collect()
 }
 
-/// The number of pods that a signal asks for, within the policy's limit.
+/// The number of pods that a signal asks for, within the policy's limit. Clusters that scale alone each get their own.
 fn set_replicas(case: &Case<'_>, class: SignalClass, signal: &Signal) -> Result<Draft, Stop> {
     let rendered = manifests(case.application, &case.history.tip);
-    let scale = next_scale(case, class, signal, &rendered)?;
-    let risk = risk(case, &scale);
-    Ok(Draft::new(Action::Scale(scale)).with_risk(risk))
+    let alone = saying(case, class).filter(|(cluster, other)| {
+        other.workload == signal.workload && is_scaled_alone(case, cluster, other)
+    });
+    let alone = Vec::from_iter(alone);
+    let action = if alone.is_empty() {
+        Action::Scale(next_scale(case, class, (None, signal), &rendered)?.0)
+    } else {
+        let counts = alone.into_iter().map(|(cluster, signal)| {
+            let (scale, written) = next_scale(case, class, (Some(cluster), signal), &rendered)?;
+            Ok(count(case, cluster, &written, scale))
+        });
+        rescale(case, counts, BTreeSet::new())?
+    };
+    let risk = action.scales().find_map(|scale| risk(case, scale));
+    Ok(Draft::new(action).with_risk(risk))
+}
+
+/// A signal, with its cluster if that scales alone.
+type Need<'a> = (Option<&'a ClusterName>, &'a Signal);
+
+/// The scaling for a signal, and its object in the manifests.
+fn next_scale(
+    case: &Case<'_>,
+    class: SignalClass,
+    need: Need<'_>,
+    rendered: &Rendered,
+) -> Result<(Scale, Object), Stop> {
+    let (cluster, signal) = need;
+    if signal.autoscaler.is_none() && scale_targets(objects_of(rendered)).contains(&signal.workload)
+    {
+        return Err(Stop::superseded(
+            case,
+            "an autoscaler controls its replicas",
+        ));
+    }
+    let raises_minimum = facts::BOUND.of(signal) == Some(Bound::Least);
+    let (written, bound) = match &signal.autoscaler {
+        Some(autoscaler) if raises_minimum => (in_git(case, signal, autoscaler)?, Bound::Least),
+        autoscaler => {
+            let bound = if autoscaler.is_some() && class.is_ahead() {
+                Bound::Least
+            } else {
+                Bound::Most
+            };
+            let found = find_object(rendered, autoscaler.as_ref().unwrap_or(&signal.workload));
+            (
+                found.ok_or_else(|| not_in_files(signal, bound))?.clone(),
+                bound,
+            )
+        }
+    };
+    let found = cluster.map_or(Cow::Borrowed(&written), |cluster| {
+        in_cluster(case.application, cluster, &written)
+    });
+    let (incidents, name, from) = (
+        case.incidents.iter().copied(),
+        &case.application.name,
+        bound.of(&found),
+    );
+    let raise = match cluster {
+        Some(cluster) => raised_in(
+            incidents,
+            &TargetKey::new(name, cluster),
+            &found.key(),
+            bound,
+            from,
+        ),
+        None => raised(incidents, name, &found.key(), bound, from),
+    };
+    let scale = match &signal.autoscaler {
+        Some(autoscaler) if raises_minimum => {
+            higher_minimum(case, signal, (autoscaler, &found), raise)?
+        }
+        _ => other_count(case, class, signal, (&found, bound), raise)?,
+    };
+    Ok((scale, written))
 }
 
 /// An autoscaler below its maximum would remove new pods again, so its minimum rises.
-fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Result<Draft, Stop> {
-    let found = in_git(case, signal, autoscaler)?;
-    let from = Bound::Least.of(&found);
-    let incidents = case.incidents.iter().copied();
-    let raise = raised(
-        incidents,
-        &case.application.name,
-        autoscaler,
-        Bound::Least,
-        from,
-    );
+fn higher_minimum(
+    case: &Case<'_>,
+    signal: &Signal,
+    (autoscaler, found): (&ObjectKey, &Object),
+    raise: Option<Raised>,
+) -> Result<Scale, Stop> {
+    let from = Bound::Least.of(found);
     let ceiling = most(
         case.application,
-        &found,
+        found,
         Bound::Least,
         raise.map_or(from, |raise| raise.from),
     );
@@ -102,15 +173,14 @@ fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Re
         );
         return Err(Stop::escalate("AtLimit", message));
     }
-    let scale = Scale {
+    Ok(Scale {
         workload: signal.workload.clone(),
         autoscaler: Some(autoscaler.clone()),
         bound: Bound::Least,
         purpose: Purpose::Load,
         from,
         to,
-    };
-    Ok(Draft::new(Action::Scale(scale)))
+    })
 }
 
 /// A workload that has always had one pod may not work with several. A person has to approve that once.
@@ -139,28 +209,14 @@ fn risk(case: &Case<'_>, scale: &Scale) -> Option<String> {
     })
 }
 
-fn next_scale(
+fn other_count(
     case: &Case<'_>,
     class: SignalClass,
     signal: &Signal,
-    rendered: &Rendered,
+    (found, bound): (&Object, Bound),
+    raise: Option<Raised>,
 ) -> Result<Scale, Stop> {
-    if signal.autoscaler.is_none() && scale_targets(objects_of(rendered)).contains(&signal.workload)
-    {
-        return Err(Stop::superseded(
-            case,
-            "an autoscaler controls its replicas",
-        ));
-    }
-    let object = signal.autoscaler.as_ref().unwrap_or(&signal.workload);
-    let bound = match signal.autoscaler {
-        Some(_) if class.is_ahead() => Bound::Least,
-        _ => Bound::Most,
-    };
-    let found = find_object(rendered, object).ok_or_else(|| not_in_files(signal, bound))?;
     let from = bound.of(found);
-    let incidents = case.incidents.iter().copied();
-    let raise = raised(incidents, &case.application.name, object, bound, from);
     let original = raise.as_ref().map_or(from, |raise| raise.from);
     let is_over = class.is_over();
     let (wanted, most) = if is_over {
@@ -224,14 +280,12 @@ pub fn most(application: &Application, object: &Object, bound: Bound, original: 
     }
 }
 
-/// The strongest signal of each workload, the neediest first. One cluster can ask for more pods; fewer need all clusters.
+/// The strongest signal of each workload, the neediest first. One cluster can ask for more pods; fewer need all that share them.
 pub(crate) fn strongest<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a Signal> {
     let mut by_workload: BTreeMap<&ObjectKey, (usize, &Signal)> = BTreeMap::new();
-    let all = SignalClass::ALL.iter();
-    for (_, signal) in all.flat_map(|class| signals_of(case, *class)) {
-        if !signal.says(class) {
-            continue;
-        }
+    let mut alone = BTreeSet::new();
+    for (cluster, signal) in saying(case, class) {
+        alone.extend(is_scaled_alone(case, cluster, signal).then_some(&signal.workload));
         let (agree, strongest) = by_workload.entry(&signal.workload).or_insert((0, signal));
         *agree += 1;
         if signal.replicas > strongest.replicas {
@@ -240,16 +294,27 @@ pub(crate) fn strongest<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a S
     }
     // A cluster that is away may need the pods.
     let all = clusters(case).count() + crate::guards::away(case).count();
-    let agreed = by_workload
-        .into_values()
-        .filter(|(agree, _)| !class.is_over() || *agree == all);
+    let agreed = by_workload.into_values().filter(|(agree, signal)| {
+        !class.is_over() || *agree == all || alone.contains(&signal.workload)
+    });
     let mut agreed: Vec<_> = agreed.map(|(_, signal)| signal).collect();
     let is_unplanned = |signal: &Signal| !is_planned(case, &signal.workload);
     agreed.sort_by_key(|signal| (is_unplanned(signal), Reverse(signal.replicas)));
     agreed
 }
 
-fn not_in_files(signal: &Signal, bound: Bound) -> Stop {
+/// The signals that call for the same action as `class`.
+fn saying<'a>(
+    case: &'a Case<'_>,
+    class: SignalClass,
+) -> impl Iterator<Item = (&'a ClusterName, &'a Signal)> {
+    let all = SignalClass::ALL
+        .iter()
+        .flat_map(move |class| signals_of(case, *class));
+    all.filter(move |(_, signal)| signal.says(class))
+}
+
+pub(crate) fn not_in_files(signal: &Signal, bound: Bound) -> Stop {
     let why = match &signal.autoscaler {
         None => format!("{} is not in Git any more", signal.workload),
         Some(autoscaler) => format!(
@@ -262,7 +327,7 @@ fn not_in_files(signal: &Signal, bound: Bound) -> Stop {
     Stop::escalate("NotInFiles", why)
 }
 
-fn at_limit(case: &Case<'_>, scale: &Scale, signal: &Signal) -> Stop {
+pub(crate) fn at_limit(case: &Case<'_>, scale: &Scale, signal: &Signal) -> Stop {
     let policy = &case.application.policy;
     let object = scale.object();
     let field = scale.bound.field(object);

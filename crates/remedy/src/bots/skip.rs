@@ -216,11 +216,7 @@ impl BotFiles {
 }
 
 fn fits_a_plan(edit: &Edit) -> bool {
-    let new = edit
-        .parts
-        .iter()
-        .filter(|part| matches!(part, Part::New { .. }));
-    new.map(Part::size).sum::<usize>() <= MAX_NEW_BYTES
+    Part::new_bytes(&edit.parts) <= MAX_NEW_BYTES
 }
 
 fn text(file: &SourceFile) -> &str {

@@ -2,11 +2,12 @@
 
 use super::evidence::{awaited_clusters, away, clusters, is_away, is_seen, sight, status};
 use super::{passed, wait_or_refuse};
+use crate::actions::counts::is_scaled_alone;
 use crate::case::Case;
 use crate::explain::findings;
 use crate::reasons::{Pending, WaitReason};
 use regraft_model::finding::AppliedInputs;
-use regraft_model::{ClusterName, Guard, GuardResult, Signal, SignalClass};
+use regraft_model::{ClusterName, Guard, GuardResult, Issue, Signal, SignalClass};
 
 const FRESH: &str = "regraft can see the clusters, and their metrics are fresh";
 
@@ -23,7 +24,7 @@ pub(crate) fn signals_of<'a>(
 }
 
 /// A cluster that runs an unverified release. Its revert may be the repair, and must stay possible.
-fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName> {
+fn unverified<'a>(case: &'a Case<'_>, class: SignalClass) -> Option<&'a ClusterName> {
     let is_of_route = matches!(
         class,
         SignalClass::FailingBackend | SignalClass::BackendRecovered
@@ -44,7 +45,11 @@ fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName
                         .is_some_and(|plan| plan.action.scale().is_some())
             })
     };
-    clusters(case).find(|cluster| {
+    // A floor changes no manifest, so it deploys no commit that a cluster still waits for.
+    let alone = scaled_alone(case, class);
+    let mut concerned =
+        clusters(case).filter(|cluster| alone.is_empty() || alone.contains(cluster));
+    concerned.find(|cluster| {
         let applied =
             status(case, cluster).and_then(|status| Some((status, status.applied.as_ref()?)));
         let Some((status, applied)) = applied else {
@@ -60,9 +65,17 @@ fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName
             .deployer
             .as_ref()
             .is_none_or(|deployer| deployer.repository.is_some());
-        (has_git && applied.tree != case.history.tip.id)
+        (has_git && alone.is_empty() && applied.tree != case.history.tip.id)
             || !(is_verified || is_raise(applied) || is_of_route)
     })
+}
+
+/// The clusters with this signal, if each gets only replicas of its own.
+fn scaled_alone<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a ClusterName> {
+    let only_scales = class.is_routine() || class.issue() == Some(Issue::TrafficSurge);
+    let alone = signals_of(case, class)
+        .filter(|(cluster, signal)| only_scales && is_scaled_alone(case, cluster, signal));
+    alone.map(|(cluster, _)| cluster).collect()
 }
 
 /// Waits if no commit explains a failure and more memory may fix it. The memory limit has its own incident.
@@ -108,8 +121,10 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
     // Only the removal of pods needs every cluster's word.
     let mut own = case.incident.signals.keys();
     let needs_all = class.is_over() || own.all(|cluster| is_away(case, cluster));
+    let alone = scaled_alone(case, class);
     let hidden: Vec<&str> = clusters(case)
         .chain(away(case).filter(|_| needs_all))
+        .filter(|cluster| alone.is_empty() || alone.contains(cluster))
         .filter(hidden)
         .map(ClusterName::as_str)
         .collect();

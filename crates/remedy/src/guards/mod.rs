@@ -114,7 +114,7 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
         preconditions::other_installation(case),
         veto,
         ineffective,
-        rates::concurrent_repairs(case),
+        rates::concurrent_repairs(case, action),
         rates::action_rate(case, action),
         third.unwrap_or_else(|| rates::same_action(case, action)),
         rates::cooldown(case, action),
@@ -182,6 +182,11 @@ pub(crate) fn all_pass(results: &[GuardResult]) -> bool {
     results
         .iter()
         .all(|result| matches!(result.answer, Answer::Passed | Answer::Propose))
+}
+
+/// Whether a guard has no objection at all.
+pub(crate) fn passes(result: &GuardResult) -> bool {
+    result.answer == Answer::Passed
 }
 
 fn passed(guard: Guard, message: impl Into<String>) -> GuardResult {

@@ -15,10 +15,12 @@ use regraft_model::{
     ApplicationName, ClusterName, Finding, Guard, GuardResult, Incident, Phase, Ratio, Seconds,
     SignalClass, Timestamp, Trouble,
 };
+use std::collections::BTreeSet;
 
 const HOUR: Seconds = Seconds(3600);
 const DAY: Seconds = Seconds(24 * 3600);
 const TAKES_BACK: &str = "the repair only undoes an earlier one";
+const FAILOVER: &str = "a failover waits for no other repair";
 /// The guard Veto allows one such rollback for each that counted.
 const REPEATS: &str = "it repeats a rollback that a bot undid";
 
@@ -63,7 +65,10 @@ pub fn limit_ends_at(case: &Case<'_>, action: &Action, guard: Guard) -> Option<T
 }
 
 /// Budget of repairs under way in the whole fleet. The worst impact goes first.
-pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
+pub(super) fn concurrent_repairs(case: &Case<'_>, action: &Action) -> GuardResult {
+    if action.is_failover() {
+        return passed(Guard::ConcurrentRepairs, FAILOVER);
+    }
     let limit = case.application.policy.max_concurrent_repairs;
     let in_progress: Vec<&Incident> = case
         .incidents
@@ -225,9 +230,12 @@ pub(super) fn same_action(case: &Case<'_>, action: &Action) -> GuardResult {
         .count();
     let named = match action {
         Action::Rollback(_) => "rollback",
-        Action::Scale(scale) if scale.to < scale.from => "scale-down",
-        Action::Scale(scale) if scale.is_ahead() => "predictive scale-up",
-        Action::Scale(_) => "scale-up",
+        Action::Scale(_) | Action::Rescale(_) => match action.scale() {
+            Some(scale) if !scale.is_raise() => "scale-down",
+            Some(scale) if scale.is_ahead() => "predictive scale-up",
+            _ if action.is_failover() => "failover",
+            _ => "scale-up",
+        },
         Action::Restart(_) => "restart",
         Action::MemoryLimit(_) => "memory increase",
         Action::Set(_) | Action::Operate(_) | Action::TakeBack(_) => "similar repair",
@@ -266,6 +274,12 @@ pub(super) fn cooldown(case: &Case<'_>, action: &Action) -> GuardResult {
     }
     if action.repeats().is_some() {
         return passed(Guard::Cooldown, REPEATS);
+    }
+    if action.is_failover() {
+        return passed(Guard::Cooldown, FAILOVER);
+    }
+    if crate::owed(case.incident).is_some() {
+        return passed(Guard::Cooldown, TAKES_BACK);
     }
     let until = of_application(case, &case.application.name)
         .filter(|other| other.id != case.incident.id)
@@ -310,10 +324,14 @@ fn is_adjusted(incident: &Incident) -> bool {
 /// Why no rate limits an action.
 fn uncounted(action: &Action) -> Option<&'static str> {
     match action {
-        Action::Scale(scale) if scale.purpose == Purpose::Schedule => {
+        _ if action
+            .scales()
+            .any(|scale| scale.purpose == Purpose::Schedule) =>
+        {
             Some("a configured schedule requires it")
         }
         Action::TakeBack(_) => Some(TAKES_BACK),
+        Action::Rescale(rescale) if !rescale.is_raise() => Some(TAKES_BACK),
         _ => action.repeats().map(|_| REPEATS),
     }
 }
@@ -332,10 +350,24 @@ impl CountedRepair<'_> {
             .is_none_or(|done| done.as_str() == action.as_str() && done.repeats().is_none())
     }
 
-    /// Load reaches all workloads of an application at once, so each has its own count.
+    /// Load reaches all workloads of an application at once, so each has its own count. So has a cluster that scales alone.
     fn is_of_another_subject(&self, action: &Action) -> bool {
         let both = self.action.and_then(Action::subject).zip(action.subject());
-        both.is_some_and(|(done, subject)| done != subject)
+        let clusters = |action: &Action| {
+            BTreeSet::from_iter(
+                action
+                    .counts()
+                    .iter()
+                    .map(|count| count.target.cluster.clone()),
+            )
+        };
+        let (here, there) = (
+            clusters(action),
+            self.action.map(clusters).unwrap_or_default(),
+        );
+        let is_elsewhere = !here.is_empty() && !there.is_empty() && here.is_disjoint(&there);
+        !action.is_failover()
+            && (is_elsewhere || both.is_some_and(|(done, subject)| done != subject))
     }
 }
 
@@ -379,7 +411,7 @@ fn of_application<'a>(
     case.incidents
         .iter()
         .copied()
-        .filter(move |incident| incident.application == *name && incident.is_drill() == is_drill)
+        .filter(move |incident| incident.concerns(name) && incident.is_drill() == is_drill)
 }
 
 /// Drills have their own counts, so they use up nothing that a real repair needs.
@@ -400,7 +432,9 @@ fn acted_at(incident: &Incident) -> Option<Timestamp> {
 
 /// Whether an incident's repair reaches a cluster: this repository runs its application there.
 fn touches(case: &Case<'_>, incident: &Incident, cluster: &ClusterName) -> bool {
+    let mut counts = incident.plan.iter().flat_map(|plan| plan.action.counts());
     incident.targets.contains_key(cluster)
+        || counts.any(|count| count.target.cluster == *cluster)
         || case
             .fleet
             .applications

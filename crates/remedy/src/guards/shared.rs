@@ -104,6 +104,14 @@ fn known_readers(
     let read_by = "the changed files are also read by";
     if case.incident.class.signal().is_some() {
         let names = named(readers.iter().map(|reader| &reader.name));
+        if case.incident.class.is_failover()
+            && readers.iter().all(|reader| fails_over(case, reader))
+        {
+            return passed(
+                guard,
+                format!("{read_by} {names}, which regraft may scale too"),
+            );
+        }
         return propose(guard, format!("{read_by} {names}"));
     }
     let may_wait = !is_approved(case, diff_hash) && !case.incident.carries_out_request();
@@ -165,6 +173,14 @@ fn known_readers(
             ),
         },
     }
+}
+
+/// Whether a reader's Policy lets regraft give it more pods by itself when a cluster is lost.
+fn fails_over(case: &Case<'_>, reader: &Reader) -> bool {
+    let application = case.fleet.applications.get(&reader.name);
+    application.is_some_and(|it| {
+        it.policy.scaling.failover.is_some() && it.mode == Mode::Auto && !it.suspend
+    })
 }
 
 /// The failing workloads of other applications that get their verified inputs back, with the digests of those.

@@ -256,7 +256,9 @@ fn brings_vetoed_value_back<'a>(
 /// The guard for a change of one value. A veto holds as long as Git has the same value.
 pub(super) fn of_adjustment(case: &Case<'_>, action: &Action) -> GuardResult {
     let is_vetoed = match action.scale().filter(|scale| scale.is_ahead()) {
-        Some(scale) => is_left_to_people(case, scale),
+        // A vetoed failover opens no further incident during the same loss.
+        _ if action.is_failover() => false,
+        Some(_) => action.scales().any(|scale| is_left_to_people(case, scale)),
         None => {
             let identity = adjustment_identity(&case.application.name, action);
             let changes = action.adjustments();
@@ -435,7 +437,7 @@ pub fn is_unwanted<'a>(
         let plan = incident.plan.as_ref();
         let plan = plan.filter(|_| incident.application == *application);
         plan.is_some_and(|plan| {
-            let is_same = plan.action.scale().is_some_and(|done| {
+            let is_same = plan.action.scales().any(|done| {
                 done.object() == scale.object()
                     && (done.bound, done.purpose, done.from)
                         == (scale.bound, scale.purpose, scale.from)
@@ -453,7 +455,9 @@ pub fn is_unwanted<'a>(
 pub fn unwanted_since(now: Timestamp, purpose: Purpose, began: Timestamp) -> Timestamp {
     match purpose {
         Purpose::Schedule => began,
-        Purpose::Load | Purpose::Forecast => Timestamp(now.0 - VETO_LASTS.as_millis()),
+        Purpose::Load | Purpose::Forecast | Purpose::Failover => {
+            Timestamp(now.0 - VETO_LASTS.as_millis())
+        }
     }
 }
 

@@ -146,6 +146,9 @@ fn undo_rollback<'a>(case: &Case<'_>, attempt: &Attempt) -> Result<Change<'a>, S
 
 fn undo(case: &Case<'_>, attempt: &Attempt) -> Result<Action, Stop> {
     let action = &attempt.plan.action;
+    if let Action::Rescale(done) = action {
+        return crate::actions::counts::undone(case, done);
+    }
     let parts = action.remedy().zip(action.subject());
     let (remedy, subject) =
         parts.ok_or_else(|| Stop::escalate("CannotEdit", format!("{action} cannot be undone")))?;

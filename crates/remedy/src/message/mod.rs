@@ -6,6 +6,7 @@
 //! Guarantees: the trailers are the last paragraph, and contain no foreign text. Text from clusters and commits is redacted and
 //! bounded, and starts no line that Git reads as a trailer. It skips no CI and refers to no issue.
 
+pub(crate) mod counts;
 mod layout;
 pub(crate) mod notes;
 pub(crate) mod rollback;
@@ -137,7 +138,7 @@ pub(crate) fn trailers(plan: &Plan) -> String {
     );
     let reverted = match plan.action.footprint() {
         Footprint::Files(files) => files.suspects.as_slice(),
-        Footprint::Value(_) | Footprint::Operation(_) => &[],
+        Footprint::Value(_) | Footprint::Operation(_) | Footprint::Counts(_) => &[],
     };
     for suspect in reverted {
         let _ = writeln!(text, "{REVERTS_TRAILER}: {}", one_line(&suspect.0));
@@ -196,7 +197,7 @@ fn details(case: &Case<'_>, plan: &Plan) -> Vec<String> {
         }
     }
     let away: Vec<_> = crate::guards::away(case).map(ClusterName::as_str).collect();
-    if !away.is_empty() {
+    if !away.is_empty() && !plan.action.is_failover() {
         let away = in_words(&away);
         details.push(format!(
             "regraft could not see {away}, and decided from the other clusters."
@@ -209,13 +210,17 @@ fn details(case: &Case<'_>, plan: &Plan) -> Vec<String> {
 pub(crate) fn veto_duration(action: &Action) -> String {
     match action {
         Action::Rollback(_) => String::new(),
-        Action::Scale(scale) => match scale.purpose {
-            Purpose::Forecast if scale.to > scale.from => "until the next day".to_owned(),
-            Purpose::Schedule if scale.to > scale.from => {
-                "until the schedule starts again".to_owned()
+        Action::Scale(_) | Action::Rescale(_) => {
+            let scale = action.scale().cloned().unwrap_or_default();
+            match scale.purpose {
+                Purpose::Forecast if scale.is_raise() => "until the next day".to_owned(),
+                Purpose::Schedule if scale.is_raise() => {
+                    "until the schedule starts again".to_owned()
+                }
+                Purpose::Failover if scale.is_raise() => "until a cluster is lost again".to_owned(),
+                _ => format!("while Git specifies {}", scale.in_words(scale.from)),
             }
-            _ => format!("while Git specifies {}", scale.in_words(scale.from)),
-        },
+        }
         Action::Restart(restart) => format!("while the images are {}", restart.images),
         Action::MemoryLimit(limit) => format!("while the limit in Git is {}", limit.from),
         Action::Set(_) => "while Git has the same values".to_owned(),

@@ -16,7 +16,11 @@ use serde_json::Value;
 
 /// The first description that fits. If none does, the application's name gives way to the last one.
 pub(crate) fn subject(kind: &str, case: &Case<'_>, descriptions: &[String]) -> String {
-    let application = case.application.name.as_str();
+    subject_in(kind, case.application.name.as_str(), descriptions)
+}
+
+/// The same with any word in the place of the application.
+pub(super) fn subject_in(kind: &str, application: &str, descriptions: &[String]) -> String {
     let line =
         |scope: &str, description: &str| one_line(&format!("{kind}({scope}): {description}"));
     let mut lines = descriptions
@@ -96,6 +100,17 @@ pub(super) fn of_values(
 ) -> String {
     let (kind, descriptions) = match action {
         Action::Scale(scale) => ("scale", of_scale(scale, name)),
+        Action::Rescale(rescale) => {
+            let direction = if rescale.is_raise() { "up" } else { "down" };
+            let descriptions = match rescale.counts.as_slice() {
+                [count] => of_scale(&count.scale, &format!("{name} in {}", count.target.cluster)),
+                all => vec![format!(
+                    "scale {name} {direction} in {}",
+                    counted(all.len(), "cluster")
+                )],
+            };
+            ("scale", descriptions)
+        }
         Action::Restart(_) => {
             let why = match class {
                 SignalClass::Slow => "because it responds slowly",

@@ -5,7 +5,7 @@ use super::{finish, list, notes, paragraph, result_of, write_cause, write_impact
 use crate::case::Case;
 use crate::difference;
 use crate::guards::signals_of;
-use regraft_model::plan::{Action, Adjustment, Scale};
+use regraft_model::plan::{Action, Adjustment, Count, Scale};
 use regraft_model::{Plan, SignalClass};
 
 pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String {
@@ -21,7 +21,9 @@ pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String 
         list_values(&mut body, &plan.action.adjustments());
     }
     notes::write(&mut body, case, class, plan);
-    difference::write(&mut body, case, plan);
+    if plan.action.counts().is_empty() {
+        difference::write(&mut body, case, plan);
+    }
     let subject = subject::of_values(case, class, &plan.action, &workload.name);
     finish(&subject, body, &[], case, plan)
 }
@@ -73,6 +75,18 @@ fn describe_change(case: &Case<'_>, class: SignalClass, action: &Action) -> Stri
                 .flatten()
                 .collect::<Vec<_>>()
                 .join(" ")
+        }
+        Action::Rescale(rescale) => {
+            let counts = Vec::from_iter(rescale.counts.iter().map(Count::in_words));
+            let change = format!(
+                "This commit scales {}, and no other cluster.",
+                counts.join(", and ")
+            );
+            let limit = action
+                .scales()
+                .find_map(|scale| describe_limit(case, class, scale));
+            let back = describe_take_back(case, class).filter(|_| rescale.is_raise());
+            Vec::from_iter([Some(change), limit, back].into_iter().flatten()).join(" ")
         }
         Action::Restart(restart) if class == SignalClass::Slow => format!(
             "This commit restarts all pods of {}. They may become slow again until the program is fixed.",

@@ -52,6 +52,10 @@ impl<'a> Standing<'a> {
         let failing = findings.map(|finding| finding.symptom.workload.clone());
         let signals = self.incident.signals.values().flatten();
         let objects: Vec<ObjectKey> = match action.subject() {
+            _ if action.is_failover() => action
+                .scales()
+                .map(|scale| scale.workload.clone())
+                .collect(),
             Some(subject) => vec![subject],
             None => failing
                 .chain(signals.map(|signal| signal.workload.clone()))
@@ -74,6 +78,10 @@ impl<'a> Standing<'a> {
                 let operation = self.fleet.operations.get(back.plan.as_str());
                 operation.is_none_or(|operation| operation.clusters.contains(cluster))
             }
+            Action::Rescale(rescale) => rescale
+                .counts
+                .iter()
+                .any(|count| count.target.cluster == *cluster),
             _ => true,
         };
         let claims = self

@@ -12,6 +12,7 @@ mod built;
 mod by_hand;
 mod chart_values;
 mod extend;
+mod floors;
 mod generated;
 mod join;
 mod mentions;
@@ -26,7 +27,8 @@ pub(crate) use built::{set_built, unquoted};
 pub use by_hand::{candidates, differs_only_in};
 
 pub(crate) use extend::extend;
-pub(crate) use join::joined;
+pub(crate) use floors::set_floors;
+pub(crate) use join::{combined, joined};
 use place::{NoPlace, find};
 pub use refusal::{Obstacle, Refusal};
 use regraft_model::field::Step;

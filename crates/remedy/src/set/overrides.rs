@@ -203,7 +203,7 @@ impl<'a> Document<'a> {
         ))
     }
 
-    fn remove(&self, steps: &[Step]) -> Option<Guess<'a>> {
+    pub(super) fn remove(&self, steps: &[Step]) -> Option<Guess<'a>> {
         let splice = removal::splice(self.bytes, &self.written, &self.value, steps);
         Some((self.path, splice?))
     }

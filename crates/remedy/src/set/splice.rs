@@ -4,7 +4,7 @@
 
 use super::place::Place;
 use crate::splice::{edit_of, push};
-use regraft_model::plan::Part;
+use regraft_model::plan::{MAX_NEW_BYTES, Part};
 use regraft_model::{Edit, SourceFile};
 use regraft_render::{Entry, Form, Layout, Style, Written, spelled};
 use serde_json::Value;
@@ -27,7 +27,7 @@ impl Splice {
         push(&mut parts, file, 0..self.at.start);
         parts.push(Part::New { text: self.text });
         push(&mut parts, file, self.at.end..file.bytes.len());
-        edit_of(path, &[file], parts)
+        edit_of(path, &[file], parts).filter(|edit| Part::new_bytes(&edit.parts) <= MAX_NEW_BYTES)
     }
 }
 

@@ -245,6 +245,7 @@ impl Scenario {
             basis: self.basis,
             knows_troubles: self.knows_troubles,
             knows_bots: self.knows_troubles,
+            definition: None,
             statuses: &self.statuses,
             incidents: &incidents,
             vetoes: &self.vetoes,

@@ -70,6 +70,7 @@ pub(super) fn application(
         access: access(reader, fields, namespace),
         path: path?,
         order: order(reader, fields, clusters.as_deref()?),
+        overrides: crate::overrides::overrides(reader, fields, clusters.as_deref()?),
         clusters: clusters?,
         policy,
         hands_off: hands_off(reader, fields),

@@ -2,7 +2,7 @@
 
 use super::build_options::{Chart, Git, Helm, Kustomize, PostBuild};
 use super::healing::Link;
-use super::values::{Count, Either, Map, OneOf};
+use super::values::{Count, Either, Map, OneOf, Range};
 use regraft_model::Seconds;
 use regraft_model::config::{Conflicts, DeletionPolicy, Drift, Mode, WavesAndHooks};
 use regraft_model::order::WindowKind;
@@ -22,6 +22,8 @@ maps! {
         submodules: bool = "false", "true";
         /// The clusters it runs in.
         clusters: Vec<String>, "[east]";
+        /// Replica counts [for single clusters](../deploy/replicas.md), by the name of the cluster.
+        overrides: Map<Override> = "{}", "{east: {replicas: {web: 6}}}";
         /// The namespace of objects that name none.
         namespace: String = "default", "shop";
         /// Creates `namespace` in a cluster that lacks it. regraft never changes or deletes that namespace.
@@ -74,6 +76,28 @@ maps! {
         suspend: bool = "false", "true";
         /// Up to 8 links to the team's own pages.
         links: Vec<Link> = "[]", "[{title: Grafana, url: 'https://grafana.example.com/d/shop?from=${from}&to=${to}'}]";
+    }
+
+    /// The replica counts of one cluster. They replace those in the manifests.
+    Override {
+        /// The replicas of workloads, by their names.
+        replicas: Map<Range<0, 100_000>> = "{}", "{web: 6}";
+        /// The minima of HorizontalPodAutoscalers and ScaledObjects, by their names.
+        minReplicas: Map<Range<0, 100_000>> = "{}", "{api: 4}";
+        /// Their maxima.
+        maxReplicas: Map<Range<0, 100_000>> = "{}", "{api: 20}";
+        /// Counts that apply only where they are higher. regraft writes them when it scales this cluster, and removes them later.
+        atLeast: Floors = "{}", "{replicas: {web: 9}}";
+    }
+
+    /// The lowest replica counts of one cluster.
+    Floors {
+        /// The replicas of workloads, by their names.
+        replicas: Map<Range<0, 100_000>> = "{}", "{web: 9}";
+        /// The minima of autoscalers, by their names.
+        minReplicas: Map<Range<0, 100_000>> = "{}", "{api: 6}";
+        /// Their maxima.
+        maxReplicas: Map<Range<0, 100_000>> = "{}", "{api: 30}";
     }
 
     /// Fields that other controllers write in some objects. It needs `fields` or `jsonPointers`.

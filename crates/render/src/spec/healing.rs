@@ -62,6 +62,9 @@ maps! {
         scaleAhead: Seconds = "0s", "30m";
         /// The same as `scaleSchedule` of an Application, for applications that Flux or Argo CD deploys.
         scaleSchedule: Vec<ScaleSchedule> = "[]", "[]";
+        /// Gives the remaining clusters more pods when one [is lost](../heal/lost-cluster.md). Set it for applications whose users
+        /// move between clusters.
+        failover: Failover = "{}", "{clusters: [prod-*]}";
         /// The highest memory limit that regraft gives an OOM-killed container, as a multiple of the limit that a user committed. 1
         /// turns this off.
         scaleMemoryLimit: Range<1, 100> = "2", "1";
@@ -150,5 +153,13 @@ maps! {
         maxCpu: Either<f64, Quantity> = "none", "1500m";
         /// The most repairs there within 24 hours.
         maxActionsPerDay: Count = "none", "5";
+    }
+
+    /// The clusters between which users move.
+    Failover {
+        /// Their names. A name that ends with `*` is a prefix.
+        clusters: Vec<String>, "[eu-west, us-*]";
+        /// How long a cluster must be unreachable before regraft scales the others.
+        after: Seconds = "30s", "1m";
     }
 }

@@ -49,6 +49,9 @@ fn configuration_mistakes_are_told_with_their_place_and_spare_their_siblings() {
             app("  path: a\n  cluster: [east]\n  clusters: [east]\n"),
         ),
         ("a wrong type", app("  path: 7\n  clusters: east\n")),
+        ("wrong overrides", app("  path: a\n  clusters: [east]\n  overrides:\n    eats: {replicas: {web: 2}}\n    east: {replicas: 3, minReplicas: {api: -1}, path: b}\n")),
+        ("a failover without clusters", spec("Policy", "  failover: {after: 1m}\n")),
+        ("a failover that cannot scale", spec("Policy", "  scaleLimit: 1\n  failover: {clusters: ['*-west']}\n")),
         ("a missing field", app("  clusters: []\n")),
         (
             "no spec at all",

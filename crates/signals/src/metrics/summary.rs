@@ -12,8 +12,11 @@
 //! Numbers are little-endian. Decoding and encoding again gives the same bytes.
 
 use super::baseline::FEATURES;
+use super::period::{DAY_MS, WEEK_MS, bucket};
 use super::tail::BINS;
 use crate::{Error, Stored};
+use regraft_model::Timestamp;
+use regraft_model::measure::Metric;
 use std::collections::BTreeMap;
 
 /// Newest format of an entry that this version writes and reads.
@@ -117,6 +120,33 @@ pub(super) fn is_reserved(name: &str) -> bool {
     [SERVICE_ENTRY, CARRIED_ENTRY].contains(&name)
 }
 
+#[cfg(test)]
+impl Summary {
+    /// The baselines of a load that never changes.
+    pub(crate) fn steady(requests: f32, per_pod: f32) -> Self {
+        let shape = Shape {
+            samples: 200,
+            log_magnitude: 0.0,
+            changes: 0.0,
+            level: requests,
+            level_spread: 0.0,
+            scales: Default::default(),
+            day: None,
+            week: None,
+        };
+        let days = vec![CarriedDay {
+            number: 0,
+            requests: per_pod,
+            cpu: 0.0,
+        }];
+        Self {
+            tail: None,
+            metrics: [(Metric::Requests.as_str().to_owned(), shape)].into(),
+            carried: Some(CarriedShape { samples: 200, days }),
+        }
+    }
+}
+
 impl Summary {
     /// Adds the metrics of another watch of the same service.
     pub(crate) fn add_metrics(&mut self, other: Self) {
@@ -153,6 +183,33 @@ impl Summary {
             CARRIED_ENTRY => self.carried.as_ref().map(|carried| carried.samples),
             _ => self.metrics.get(name).map(|shape| shape.samples),
         }
+    }
+
+    /// The requests a second that the service usually gets at this time. Without a season, it is the level plus its spread.
+    #[must_use]
+    pub fn usual_requests(&self, at: Timestamp) -> Option<f64> {
+        let shape = self.metrics.get(Metric::Requests.as_str())?;
+        let seasons = [(&shape.day, DAY_MS), (&shape.week, WEEK_MS)].into_iter();
+        let added =
+            seasons.filter_map(|(profile, period_ms)| profile.as_ref()?.added(at, period_ms));
+        let added = added.reduce(|day, week| day + week);
+        let relative = shape.level + added.unwrap_or(shape.level_spread);
+        Some(libm::exp(shape.log_magnitude.into()) * f64::from(relative.max(0.0)))
+    }
+
+    /// Whether [`Self::usual_requests`] depends on the time.
+    #[must_use]
+    pub fn has_season(&self) -> bool {
+        let shape = self.metrics.get(Metric::Requests.as_str());
+        shape.is_some_and(|shape| shape.day.is_some() || shape.week.is_some())
+    }
+
+    /// The most requests a second that one pod has carried.
+    #[must_use]
+    pub fn peak_per_pod(&self) -> Option<f64> {
+        let days = self.carried.as_ref()?.days.iter();
+        let peak = days.map(|day| f64::from(day.requests)).reduce(f64::max);
+        peak.filter(|peak| *peak > 0.0)
     }
 
     /// Decodes entries. An invalid entry is skipped and returned with its error.
@@ -274,6 +331,11 @@ impl ProfileShape {
     pub(super) fn buckets(&self) -> impl Iterator<Item = Option<f32>> {
         let steps = self.steps.iter();
         steps.map(|step| (*step != UNKNOWN).then(|| f32::from(*step) * self.unit))
+    }
+
+    fn added(&self, at: Timestamp, period_ms: i64) -> Option<f32> {
+        let step = self.steps[bucket(at.0, period_ms, self.steps.len())];
+        (step != UNKNOWN).then(|| f32::from(step) * self.unit)
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {

@@ -34,11 +34,13 @@ use regraft_model::plan::{GuardResult, Plan, Rejected};
 use regraft_model::signal::Signal;
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::text::counted;
-use regraft_model::time::Timestamp;
+use regraft_model::time::{Seconds, Timestamp};
 use std::collections::BTreeMap;
 
 /// Ended incidents kept; the one that ended first goes first.
 pub const MAX_ENDED_INCIDENTS: usize = 500;
+/// For this time, other ended incidents go before one that has committed a failover.
+const FAILOVER_KEPT: Seconds = Seconds(30 * 24 * 3600);
 /// Closed inputs kept; the oldest goes first.
 pub(crate) const MAX_CLOSED: usize = 1000;
 
@@ -46,6 +48,20 @@ pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Re
     let target = TargetKey::new(&fault.application, &fault.cluster);
     if let Some(refusal) = targets::stale(transaction, &target, fault.member, fault.fence)? {
         return Ok(refusal);
+    }
+    if fault.class.is_failover() {
+        // The targets of all members see a lost cluster at the same moment.
+        let mut all = transaction.all::<Incident>(prefix::INCIDENTS)?.into_iter();
+        let now = transaction.now;
+        if let Some((_, first)) =
+            all.find(|(_, other)| other.gathers(&fault.repository, fault.class, now))
+        {
+            let message = format!(
+                "{} scales the applications of {}",
+                first.id, fault.repository
+            );
+            return Ok(rejected(RejectionReason::OtherIncidentOpen, message));
+        }
     }
     if fault.class.signal().is_some() {
         // Closed inputs block incidents about failures, not about signals.
@@ -628,10 +644,17 @@ fn close(transaction: &mut Transaction<'_>, incident: &Incident, tree: TreeId) -
 fn drop_oldest_ended(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     let mut ended = transaction.all::<Incident>(prefix::INCIDENTS)?;
     ended.retain(|(_, incident)| !incident.is_open());
+    // Only its incident knows the counts that a failover has to return to, and an outage brings many other incidents.
+    let is_needed = |incident: &Incident| {
+        let committed_at = incident
+            .committed_at
+            .filter(|_| incident.class.is_failover());
+        committed_at.is_some_and(|at| transaction.now < at.plus(FAILOVER_KEPT))
+    };
     if ended.len() > MAX_ENDED_INCIDENTS
         && let Some((key, _)) = ended
             .into_iter()
-            .min_by_key(|(_, incident)| incident.ended_at)
+            .min_by_key(|(_, incident)| (is_needed(incident), incident.ended_at))
     {
         transaction.delete(key);
     }

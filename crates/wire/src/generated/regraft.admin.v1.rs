@@ -436,6 +436,8 @@ pub enum Kind {
     Members = 5,
     /// What clusters told each other of their workloads; a name is an application, or `application/workload`.
     Baselines = 6,
+    /// What the loss of each cluster would mean for the others; a name is the lost cluster.
+    Failover = 7,
 }
 impl Kind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -451,6 +453,7 @@ impl Kind {
             Self::Locks => "KIND_LOCKS",
             Self::Members => "KIND_MEMBERS",
             Self::Baselines => "KIND_BASELINES",
+            Self::Failover => "KIND_FAILOVER",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -463,6 +466,7 @@ impl Kind {
             "KIND_LOCKS" => Some(Self::Locks),
             "KIND_MEMBERS" => Some(Self::Members),
             "KIND_BASELINES" => Some(Self::Baselines),
+            "KIND_FAILOVER" => Some(Self::Failover),
             _ => None,
         }
     }

@@ -33,7 +33,8 @@ impl World {
             self.fail(Some(InvariantId::I1), message);
             return;
         };
-        let bare = without_marks(object);
+        let written = self.without_floor((&request.target, &request.revision), object);
+        let bare = without_marks(written.as_ref().unwrap_or(object));
         let known = head
             .get(application)
             .is_some_and(|objects| objects.contains(&bare));

@@ -30,7 +30,11 @@ impl World {
         let measured = findings.filter(|it| it.symptom.class.is_measured());
         let measured: Vec<ObjectKey> = measured.map(|it| it.symptom.workload.clone()).collect();
         match &plan.action {
-            Action::Scale(_) | Action::Set(_) | Action::Operate(_) | Action::TakeBack(_) => {}
+            Action::Scale(_)
+            | Action::Rescale(_)
+            | Action::Set(_)
+            | Action::Operate(_)
+            | Action::TakeBack(_) => {}
             Action::MemoryLimit(limit) => {
                 // No container is ever killed for flat memory here.
                 let message = format!("{} raises the limit of {}", plan.id, limit.workload);

@@ -135,6 +135,8 @@ pub struct Tally {
     pub outages: BTreeMap<String, u64>,
     /// The worlds with a caller and its callee, by what they reached.
     pub callers: BTreeMap<&'static str, u64>,
+    /// The worlds with a partition, by what they reached.
+    pub partitions: BTreeMap<&'static str, u64>,
     /// Log entries.
     pub entries: u64,
 }
@@ -154,6 +156,7 @@ impl Tally {
             (&mut self.defaults, &other.defaults),
             (&mut self.sick, &other.sick),
             (&mut self.callers, &other.callers),
+            (&mut self.partitions, &other.partitions),
         ] {
             for (word, count) in others {
                 *own.entry(word).or_default() += count;

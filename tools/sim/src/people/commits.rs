@@ -40,6 +40,7 @@ impl World {
                 let replicas = self.rng.range(1, 2) + i64::from(self.past.is_there());
                 let shape = self.defaults.shape_of(name).or(self.sick.shape());
                 let shape = shape.or(self.callers.is_some().then_some(Callers::SHAPE));
+                let shape = shape.or(self.partition.is_some().then_some(crate::partitions::SHAPE));
                 let (strategy, replicas) = shape.unwrap_or((Strategy::Hasty, replicas));
                 let content = Content::Deployment(Workload {
                     namespace: name.clone(),

@@ -14,6 +14,7 @@
 mod namespace;
 mod packet;
 mod router;
+mod tunnel;
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use crate::error::Error;
 use crate::process::Program;
 use namespace::Namespace;
 use router::Router;
+pub use tunnel::Tunnel;
 
 /// The address of the router on every link.
 const GATEWAY: &str = "10.79.1.1";

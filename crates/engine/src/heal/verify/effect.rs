@@ -94,7 +94,7 @@ impl Verifier<'_> {
             Footprint::Value(change) => {
                 self.plan.action.scale().is_none() && change.object.to_string() == *key
             }
-            Footprint::Operation(_) => false,
+            Footprint::Operation(_) | Footprint::Counts(_) => false,
         };
         let holdups = status
             .holdups

@@ -4,6 +4,7 @@
 //! workloads | operation ── effect, harm, impact, signal ──> RepairResult ── next_step ──> keep | take back | page
 //! ```
 
+mod counts;
 mod effect;
 mod harm;
 mod impact;
@@ -90,6 +91,10 @@ impl Remediation {
         }
         if operation_of(plan).is_some() {
             return self.step_operation(step, verification, plan, committed);
+        }
+        if !plan.action.counts().is_empty() {
+            let verifier = Verifier::new(step)?;
+            return verifier.next_step(verification, verifier.result_of_counts());
         }
         if step.head()? == plan.parent {
             verification.errors_before = Verifier::new(step)?.peak_errors();

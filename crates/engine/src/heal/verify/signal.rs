@@ -13,7 +13,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
 use regraft_model::sight::{EvidenceSource, Sight};
 use regraft_model::waiting::{PUSH_DEADLINE, awaits_effect};
-use regraft_model::{Remedy, Signal, SignalClass};
+use regraft_model::{ClusterName, Remedy, Signal, SignalClass};
 use regraft_remedy::{IfSignalLasts, is_due, spec};
 use regraft_state::command::Transition;
 
@@ -126,11 +126,16 @@ impl Verifier<'_> {
                 && reported.any(|known| known.workload == signal.workload);
             is_due(self.now, signal) && (plan.action.answers(signal) || is_reverted)
         };
+        // A cluster that needs pods of its own later gets the next incident.
+        let counts = plan.action.counts();
+        let is_scaled = |cluster: &ClusterName| {
+            counts.is_empty() || counts.iter().any(|count| count.target.cluster == *cluster)
+        };
         let mut is_known = true;
         for cluster in incident
             .signals
             .keys()
-            .filter(|cluster| !self.step.skips(cluster))
+            .filter(|cluster| !self.step.skips(cluster) && is_scaled(cluster))
         {
             let status = self.step.status_in(cluster);
             // A leak that has become an OOM kill is the same issue.

@@ -102,6 +102,7 @@ impl Facts {
             basis: Basis::Verified,
             knows_troubles: true,
             knows_bots: true,
+            definition: None,
             git_host: None,
             statuses: &self.statuses,
             incidents: &Vec::from_iter(&self.incidents),

@@ -17,6 +17,7 @@ pub(super) mod dashboard;
 mod deployment;
 mod diff;
 mod doctor;
+mod failover;
 mod history;
 mod inspect;
 pub(super) mod leader;

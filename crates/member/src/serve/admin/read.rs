@@ -90,6 +90,7 @@ pub(super) async fn list(
             |it| it.id.to_string(),
         ),
         wire::Kind::Baselines => baselines::baselines(member, &view, name),
+        wire::Kind::Failover => super::failover::failover(member, &view, &request).await,
         wire::Kind::Unspecified => Err(Refusal::invalid(
             "this member does not support that kind of resource",
             "use the same version of regraft as the member",

@@ -3,7 +3,7 @@
 use crate::set::unquoted;
 use regraft_model::boundary::Boundary;
 use regraft_model::field::Step;
-use regraft_model::plan::{Action, Adjustment};
+use regraft_model::plan::{Action, Adjustment, Count};
 use regraft_model::quantity;
 use serde_json::Value;
 
@@ -33,6 +33,9 @@ impl Capped {
 
 /// Lowers the values of an action to the caps that leave room for a step.
 pub(super) fn cut(boundary: &Boundary, action: &mut Action) {
+    if let (Action::Rescale(rescale), Some(cap)) = (&mut *action, boundary.max_replicas) {
+        return cut_counts(&mut rescale.counts, cap);
+    }
     let over = capped(boundary, action).into_iter();
     // A first limit comes from measured usage: less than that would kill or throttle the pods.
     for cap in over.filter(|cap| cap.exceeds() && cap.leaves_room() && !cap.change.from.is_null()) {
@@ -45,8 +48,23 @@ pub(super) fn cut(boundary: &Boundary, action: &mut Action) {
                     value.to = cap.cap.clone();
                 }
             }
-            Action::Rollback(_) | Action::Restart(_) | Action::Operate(_) | Action::TakeBack(_) => {
-            }
+            Action::Rollback(_)
+            | Action::Restart(_)
+            | Action::Operate(_)
+            | Action::TakeBack(_)
+            | Action::Rescale(_) => {}
+        }
+    }
+}
+
+/// Drops the counts that are at the cap already, unless no other is left.
+fn cut_counts(counts: &mut Vec<Count>, cap: u32) {
+    let has_room = |count: &Count| count.scale.from < cap;
+    if counts.iter().any(has_room) {
+        counts.retain(has_room);
+        for Count { scale, floor, .. } in counts {
+            scale.to = scale.to.min(cap);
+            floor.iter_mut().for_each(|floor| floor.to = Some(scale.to));
         }
     }
 }

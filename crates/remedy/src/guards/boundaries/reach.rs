@@ -6,7 +6,7 @@ use crate::trial::affected;
 use regraft_model::access::ANY;
 use regraft_model::boundary::Boundary;
 use regraft_model::operation::{Operation, Task};
-use regraft_model::plan::Action;
+use regraft_model::plan::{Action, Count};
 use regraft_model::{
     Application, ApplicationName, ClusterName, Edit, Incident, ObjectKey, Plan, facts,
 };
@@ -89,6 +89,9 @@ pub(super) fn reach_of<'a>(case: &Case<'a>, action: &'a Action, edits: &[Edit]) 
         let namespaces = signal_of(case, operation).and_then(|signal| facts::NAMESPACES.of(signal));
         return of_operation(case, operation, namespaces);
     }
+    if action.counts().iter().any(|count| count.floor.is_some()) {
+        return of_counts(action.counts());
+    }
     let mut keys = named(case.incident, action);
     if edits.is_empty() {
         return vec![of_keys(application, keys)];
@@ -143,9 +146,23 @@ pub(super) fn reach_of_repair<'a>(
         let namespaces = signal.and_then(|signal| facts::NAMESPACES.of(signal));
         return of_operation(case, operation, namespaces);
     }
+    if let Action::Rescale(rescale) = &plan.action {
+        return of_counts(&rescale.counts);
+    }
     let application = case.fleet.applications.get(&plan.application);
     let reach = application.map(|application| of_keys(application, named(incident, &plan.action)));
     reach.into_iter().collect()
+}
+
+fn of_counts(counts: &[Count]) -> Vec<Reach<'_>> {
+    let reach = counts.iter().map(|Count { target, scale, .. }| Reach {
+        application: &target.application,
+        clusters: std::slice::from_ref(&target.cluster),
+        resources: [&scale.workload, scale.object()]
+            .map(|key| Resource::Object(key.clone()))
+            .into(),
+    });
+    reach.collect()
 }
 
 /// The objects that an action is about.

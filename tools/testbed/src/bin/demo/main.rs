@@ -1,7 +1,7 @@
 //! `cargo xtask demo`: the whole promise with real parts, told as a story.
 //!
 //! ```text
-//! World (clusters, Git, three members) -> acts (start, two repairs, a promotion, a surge, a leak, a new cluster) -> Facts -> report
+//! World (clusters, Git, three members) -> acts (start, two repairs, a promotion, a surge, a leak, a new cluster, a lost region) -> Facts -> report
 //! ```
 //!
 //! It ends with success only when everything that it tells held.
@@ -13,6 +13,7 @@ mod facts;
 mod memory;
 mod newcomer;
 mod promotion;
+mod region;
 mod repair;
 mod story;
 mod surge;
@@ -89,6 +90,7 @@ fn tell(dir: &TestDir, story: &Story, facts: &mut Facts, options: &Options) -> R
     surge::load_rises_and_pods_follow(&mut world, story, facts)?;
     memory::a_leak_is_replaced_before_it_kills(dir.path(), &mut world, story, facts)?;
     newcomer::it_knows_what_is_usual(&mut world, story, facts)?;
+    region::the_leaders_cluster_is_lost(&mut world, story)?;
     world.measure(facts)?;
     story.conclude(&world, facts)?;
     if options.keep {

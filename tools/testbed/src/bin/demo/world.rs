@@ -78,11 +78,12 @@ impl World {
             log_level: "info".to_owned(),
         };
         let mut regraft =
-            Installation::start(&dir.join("regraft"), &options).context("start the members")?;
+            Installation::start_edited(&dir.join("regraft"), &options, &in_its_region)
+                .context("start the members")?;
         let leader = regraft.wait_leader(LEADER_BOUND)?;
         facts.start.leader_elected_s = story.seconds();
         story.tell(&format!(
-            "three members speak mTLS on loopback; member {leader} leads"
+            "three members, one for each region, speak mTLS on loopback; member {leader} leads"
         ));
         Ok(Self {
             regraft,
@@ -184,6 +185,15 @@ impl World {
             .map(|cluster| (cluster.name(), cluster.kubeconfig()))
             .collect()
     }
+}
+
+/// Gives member 1 the first of the clusters, and so on.
+fn in_its_region(id: u64, config: String) -> String {
+    let cluster = (1..).zip(CLUSTERS).find(|(number, _)| *number == id);
+    let place = cluster.map(|(_, name)| format!("\"member\": {{\n    \"runsIn\": \"{name}\","));
+    place.map_or(config.clone(), |place| {
+        config.replacen("\"member\": {", &place, 1)
+    })
 }
 
 /// Of the checkout the demo runs in.
