@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 fn storefront() -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: "storefront".into(),
         repository: "shop".into(),
         location: Location {

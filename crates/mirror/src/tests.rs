@@ -23,6 +23,7 @@ const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
 fn application(name: &str, clusters: &[&str]) -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: name.into(),
         repository: "fleet".into(),
         location: Location {

@@ -239,7 +239,12 @@ impl World {
                 Effect::Recall {
                     target, workload, ..
                 } if self.partition.is_some() => {
-                    self.recall(member, self.members[member].life, target, workload);
+                    self.recall(
+                        member,
+                        self.members[member].life,
+                        target.clone(),
+                        workload.clone(),
+                    );
                 }
                 // Every cluster has a history of its own.
                 Effect::Say { .. }

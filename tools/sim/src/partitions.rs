@@ -165,25 +165,35 @@ impl World {
     /// The object as the manifests have it, if its replicas are a floor that its Application sets for the cluster at a revision.
     pub(crate) fn without_floor(
         &self,
-        (target, revision): (&TargetKey, &Revision),
+        place: (&TargetKey, &Revision),
         object: &Object,
     ) -> Option<Object> {
+        let (written, floor) = self.replicas_in_git(place, object.name())?;
+        let mut object = object.clone();
+        let replicas = std::mem::replace(object.0.pointer_mut("/spec/replicas")?, written.into());
+        (replicas == floor && floor > written).then_some(object)
+    }
+
+    /// The replicas of a workload in its manifest, and its floor in the Application, which is 0 if there is none.
+    pub(crate) fn replicas_in_git(
+        &self,
+        (target, revision): (&TargetKey, &Revision),
+        name: &str,
+    ) -> Option<(i64, i64)> {
         let files = &self.remote.store.get(revision)?.files;
         let content = |path: String| self.remote.store.content(files.get(&path)?);
-        let (application, name) = (&target.application, object.name());
-        let text = content(format!(".regraft/{application}.yaml"))?.text();
-        let (_, written) = regraft_render::values("application.yaml", text.as_bytes()).pop()?;
-        let floor = written["spec"]["overrides"][target.cluster.as_str()]["atLeast"]["replicas"]
-            [name]
-            .as_i64()?;
+        let application = &target.application;
         let Content::Deployment(workload) = content(format!("apps/{application}/{name}.yaml"))?
         else {
             return None;
         };
-        let mut object = object.clone();
-        let replicas = object.0["spec"]["replicas"].take();
-        object.0["spec"]["replicas"] = workload.replicas.into();
-        (replicas == floor && floor > workload.replicas).then_some(object)
+        let text = content(format!(".regraft/{application}.yaml"))?.text();
+        let (_, definition) = regraft_render::values("application.yaml", text.as_bytes()).pop()?;
+        let floors = &definition["spec"]["overrides"][target.cluster.as_str()]["atLeast"];
+        Some((
+            workload.replicas,
+            floors["replicas"][name].as_i64().unwrap_or(0),
+        ))
     }
 
     fn has_shared_loads(&self) -> bool {

@@ -109,7 +109,13 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     check("clippy sees what it should", &mut || {
         clippy::problems(workspace)
     })?;
-    let build = ["build", "--workspace", "--all-targets", "--locked"];
+    let build = [
+        "build",
+        "--workspace",
+        "--all-targets",
+        "--locked",
+        "--keep-going",
+    ];
     check(
         "everything builds without a warning of rustc or clippy",
         &mut || {

@@ -57,6 +57,7 @@ fn fleet() -> View {
 
 fn application(name: &str) -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: name.into(),
         repository: "fleet".into(),
         location: Location {

@@ -38,6 +38,7 @@ impl Bench {
     pub(crate) fn new(objects: Vec<Value>) -> Self {
         Self {
             application: Application {
+                overrides: std::collections::BTreeMap::new(),
                 name: "shop".into(),
                 repository: "fleet".into(),
                 location: Location::default(),

@@ -150,7 +150,7 @@ impl Shop {
         let path = "/api/v1/namespaces/default/resourcequotas/small";
         self.wait_for_object("us", path, |quota| quota["status"]["used"]["pods"] == "4");
         let table = self.fleet.ask(1, &["get", "failover", "eu"]).unwrap();
-        println!("{table}");
+
         assert!(
             table.contains("`pods` of quota small allows only 1 of 2 more pods"),
             "{table}"
@@ -175,7 +175,6 @@ impl Shop {
         assert_eq!(spec["maxReplicas"], 4);
         self.wait_for_outcome("Failover", "Verified");
         let repository = self.fleet.git.repository();
-        println!("{}", repository.show("main").unwrap());
         let changed = repository.git([
             "log",
             "--format=",

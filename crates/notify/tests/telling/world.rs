@@ -259,6 +259,7 @@ pub(crate) fn secret(text: &str) -> Secret {
 
 fn application(mode: Mode) -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: "shop".into(),
         repository: "fleet".into(),
         location: Location {

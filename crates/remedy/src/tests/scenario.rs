@@ -286,6 +286,7 @@ pub(super) fn revision(name: char) -> Revision {
 
 pub(super) fn application(name: &str, path: &str) -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: name.into(),
         repository: "shop".into(),
         location: Location::default(),

@@ -7,6 +7,7 @@ use regraft_render::{Rendered, manifests};
 
 pub(crate) fn application() -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: "shop".into(),
         repository: "fleet".into(),
         location: Location {

@@ -235,6 +235,7 @@ pub(crate) fn plan_for(id: &IncidentId, application: &str) -> Plan {
 
 pub(crate) fn application(name: &str, clusters: &[&str]) -> Application {
     Application {
+        overrides: std::collections::BTreeMap::new(),
         name: name.into(),
         repository: "fleet".into(),
         location: Default::default(),

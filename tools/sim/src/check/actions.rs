@@ -183,6 +183,14 @@ impl World {
             Act::Evict(_) => names(live.uid()) || node.is_some_and(|it| names(it.uid())),
             Act::Replace { node, .. } => names(&node.uid),
             Act::Create(object) => names(object.name()),
+            Act::Scale { object, counts, .. } => {
+                let asked =
+                    self.replicas_in_git((&request.target, &request.revision), &object.name);
+                let is_asked = |count: &u32| {
+                    asked.is_some_and(|(written, floor)| i64::from(*count) == written.max(floor))
+                };
+                head.is_some() && counts.values().all(is_asked)
+            }
             Act::Concede(_) | Act::Uncordon(_) | Act::Restore(_) | Act::Delete(_) => head.is_some(),
         };
         if !is_in_git {
