@@ -162,16 +162,22 @@ impl World {
         }
     }
 
-    /// The object as the manifests have it, if its replicas are a floor that its Application sets for the cluster at a revision.
+    /// The object as the manifests have it, if its replicas are a floor that a recorded head sets for the cluster. A commit that
+    /// changes only floors changes no inputs, so an apply may still name the revision before it.
     pub(crate) fn without_floor(
         &self,
-        place: (&TargetKey, &Revision),
+        (target, revision): (&TargetKey, &Revision),
         object: &Object,
     ) -> Option<Object> {
-        let (written, floor) = self.replicas_in_git(place, object.name())?;
+        let (written, _) = self.replicas_in_git((target, revision), object.name())?;
         let mut object = object.clone();
         let replicas = std::mem::replace(object.0.pointer_mut("/spec/replicas")?, written.into());
-        (replicas == floor && floor > written).then_some(object)
+        let has_floor = |head| {
+            self.replicas_in_git((target, head), object.name())
+                .is_some_and(|(_, floor)| replicas == floor)
+        };
+        (replicas.as_i64() > Some(written) && self.checks.heads.keys().any(has_floor))
+            .then_some(object)
     }
 
     /// The replicas of a workload in its manifest, and its floor in the Application, which is 0 if there is none.

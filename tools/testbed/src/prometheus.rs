@@ -48,17 +48,17 @@ impl Prometheus {
         Self::start_remembering(&dir, &configuration(plane, interval), past)
     }
 
-    /// Starts and [publishes](Self::publish) one that knows half a day of these Deployments, each with two pods.
+    /// Starts and [publishes](Self::publish) one that knows some days of these Deployments, each with two pods.
     ///
     /// # Errors
     /// As [`Self::start`] and [`Self::publish`].
     pub fn start_knowing<'a>(
         (dir, plane): (&Path, &ControlPlane),
-        interval: Duration,
+        (days, interval): (u64, Duration),
         deployments: impl IntoIterator<Item = (&'a str, &'a str)>,
         requests_per_pod: f64,
     ) -> Result<Self, Error> {
-        let past = Past::of(Duration::from_hours(12), Duration::from_mins(1));
+        let past = Past::of(Duration::from_hours(24 * days), Duration::from_mins(1));
         let past = deployments.into_iter().fold(past, |past, name| {
             past.deployment(name, 2, requests_per_pod)
         });

@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The pods cover the highest usual load within this time. A later rise is a surge.
 const AHEAD: Seconds = Seconds(3600);
-/// The time between two requests for the baselines of a workload, while a cluster is out.
+/// The time between two requests for the baselines of a workload, while it needs them.
 const RECALL_AGAIN: Seconds = Seconds(60);
 /// The pods that stay may get this multiple of their peak load.
 const LOAD_TOLERANCE: f64 = 1.05;
@@ -61,9 +61,10 @@ struct Workload<'a> {
 }
 
 impl SharedLoads {
-    pub(crate) fn recalled(&mut self, workload: &ObjectKey, shared: &Baselines) {
+    /// Keeps the baselines of a workload if it has asked for them, and says whether it has.
+    pub(crate) fn recalled(&mut self, workload: &ObjectKey, shared: &Baselines) -> bool {
         let Some(recalled) = self.0.get_mut(workload) else {
-            return;
+            return false;
         };
         for cluster in shared.known.keys() {
             let read = || own(&shared.known, cluster).0;
@@ -72,6 +73,7 @@ impl SharedLoads {
                 .entry(cluster.clone())
                 .or_insert_with(read);
         }
+        true
     }
 
     /// The notices that hold now. A workload whose Policy has lost its `failover` still gives its pods back.
@@ -98,11 +100,13 @@ impl SharedLoads {
             let peers = failover
                 .map(|failover| Peers::of(target.state, failover, &lost, key))
                 .unwrap_or_default();
-            let mut recalled = known
-                .remove(key)
-                .filter(|_| !peers.out.is_empty())
-                .unwrap_or_default();
-            if !peers.out.is_empty() && target.now >= recalled.again_at {
+            if peers.lost.is_empty()
+                && !is_raised(target, &git, minimum.autoscaler.as_ref().unwrap_or(key))
+            {
+                return None;
+            }
+            let mut recalled = known.remove(key).unwrap_or_default();
+            if target.now >= recalled.again_at {
                 recalled.again_at = target.now.plus(RECALL_AGAIN);
                 out.push(Effect::Recall {
                     target: target.key.clone(),
@@ -283,21 +287,31 @@ fn failovers<'a>(target: Target<'a>) -> impl Iterator<Item = (Timestamp, &'a Cou
     counts.filter(move |(_, count)| count.target == *target.key)
 }
 
-/// Whether a signal would remove pods that a failover added. Only the end of that failover may.
+/// Whether an object has a count from a failover.
+fn is_raised(target: Target<'_>, git: &DesiredReplicas<'_>, object: &ObjectKey) -> bool {
+    bounds_of(object).iter().any(|&bound| {
+        let (incidents, count) = (target.state.incidents.values(), git.count(object, bound));
+        count.is_some_and(|count| {
+            before_failover(incidents, target.key, object, bound, count).is_some()
+        })
+    })
+}
+
+/// Whether a signal would remove pods that a failover added. Only the end of that failover may. The monitor learns of that end
+/// with its next reading, and asks for the same count until then.
 pub(crate) fn ends_failover(
     target: Target<'_>,
     git: &DesiredReplicas<'_>,
     signal: &Signal,
 ) -> bool {
     let object = signal.autoscaler.as_ref().unwrap_or(&signal.workload);
-    let is_raised = |&bound: &Bound| {
-        let incidents = target.state.incidents.values();
-        let count = git.count(object, bound);
-        count.is_some_and(|count| {
-            before_failover(incidents, target.key, object, bound, count).is_some()
-        })
+    let has_ended = || {
+        let is_same = |(_, count): (_, &Count)| {
+            (count.scale.object(), count.scale.from) == (object, signal.replicas)
+        };
+        git.replicas(object) == Some(signal.replicas) && failovers(target).any(is_same)
     };
-    signal.class.is_over() && bounds_of(object).iter().any(is_raised)
+    signal.class.is_over() && (is_raised(target, git, object) || has_ended())
 }
 
 /// The plans of open incidents whose counts the live objects of a target have, with enough ready pods.

@@ -168,11 +168,9 @@ impl Engine {
                 told: baselines,
             } => {
                 metrics.recalled(&target, &workload, &baselines, out);
-                if let Some(parts) = targets
-                    .get_mut(&target)
-                    .filter(|_| !state.unreachable.is_empty())
+                if let Some(parts) = targets.get_mut(&target)
+                    && parts.assess.shared_loads.recalled(&workload, &baselines)
                 {
-                    parts.assess.shared_loads.recalled(&workload, &baselines);
                     out.queue.targets.insert(target);
                 }
             }

@@ -25,6 +25,7 @@ use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::sight::{BlindSpot, EvidenceSource, SourceFault};
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{Evidence, Seconds, SyncReason, Timestamp};
+use regraft_state::sight::WARN_AFTER;
 
 /// How long a source may take for its first answer, or for a new commit.
 pub(crate) const SLOW_AFTER: Seconds = Seconds(60);
@@ -121,6 +122,9 @@ impl SourceTracker {
             }
             let known = before.blind_spot(EvidenceSource::Metrics);
             spots.extend(metrics::blind_spot(target, status, known, &mut record));
+            if !status.is_seen() {
+                drop_effects_of_lost_cluster(&mut spots);
+            }
         } else {
             self.waits.clear();
         }
@@ -167,6 +171,22 @@ impl SourceTracker {
                 Some(loss.into_blind_spot(source, since))
             }
         }
+    }
+}
+
+/// Metrics and checks often fail a moment before regraft notices that their whole cluster is gone. That is one loss, with one page.
+fn drop_effects_of_lost_cluster(spots: &mut Vec<BlindSpot>) {
+    let cluster = spots
+        .iter()
+        .find(|spot| spot.source == EvidenceSource::Cluster);
+    if let Some(lost_at) = cluster.map(|spot| spot.since) {
+        spots.retain(|spot| {
+            let is_measured = matches!(
+                spot.source,
+                EvidenceSource::Metrics | EvidenceSource::Checks
+            );
+            !is_measured || spot.since.plus(WARN_AFTER) <= lost_at
+        });
     }
 }
 

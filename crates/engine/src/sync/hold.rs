@@ -63,7 +63,14 @@ impl Syncer {
 fn is_exempt(target: Target<'_>, status: &TargetStatus, rendered: &Rendered) -> bool {
     let mut known = status.applied.iter().chain(&status.verified);
     let runs = status.applied.as_ref().map(|applied| &applied.tree);
-    let mut incidents = target.open_incidents();
+    // A floor reaches the cluster without the manifests, so its commit is no reason to deploy those.
+    let sets_floors = |incident: &Incident| {
+        let mut counts = incident.plan.iter().flat_map(|plan| plan.action.counts());
+        counts.any(|count| count.floor.is_some())
+    };
+    let mut incidents = target
+        .open_incidents()
+        .filter(|incident| !sets_floors(incident));
     let head = target.state.heads.get(&rendered.application.repository);
     // A commit after the repair waits like any other.
     let is_its_commit = |incident: &Incident| {

@@ -33,6 +33,7 @@ pub(crate) fn play(deployer: Deployer) {
                 .unwrap();
         }
         let start = repository.publish("Add web").unwrap();
+        site.client().create_namespace(NAMESPACE).unwrap();
         let folder = |name| Folder {
             name,
             path: name,
@@ -118,8 +119,12 @@ pub(crate) fn play(deployer: Deployer) {
 /// Gives a cluster its usual load, and a Prometheus that the member may query.
 fn serve(dir: &TestDir, plane: &ControlPlane) -> (Prometheus, Load) {
     let scrapes = Duration::from_secs(5);
-    let prometheus =
-        Prometheus::start_knowing((dir.path(), plane), scrapes, [(NAMESPACE, "web")], PER_POD);
+    let prometheus = Prometheus::start_knowing(
+        (dir.path(), plane),
+        (1, scrapes),
+        [(NAMESPACE, "web")],
+        PER_POD,
+    );
     let role = [
         "create",
         "clusterrole",

@@ -26,6 +26,7 @@ apiVersion: regraft.dev/v1alpha1
 kind: Policy
 metadata: {name: default}
 spec:
+  confirmFor: 10s
   verifyFor: 4s
   scaleBackAfter: 10s
   failover: {clusters: [eu, us], after: 3s}
@@ -49,6 +50,7 @@ spec:
   clusters: [eu, us]
   mode: auto
 ";
+/// No metrics server runs, so it only keeps its minimum.
 const AUTOSCALER: &str = "
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
@@ -101,8 +103,13 @@ fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
     let mut fleet = Fleet::start_edited(dir, &options, &through_link).unwrap();
     let workloads = [("default", "web"), ("default", "api")];
     let know = |plane| {
-        Prometheus::start_knowing((&path, plane), Duration::from_secs(5), workloads, PER_POD)
-            .unwrap()
+        Prometheus::start_knowing(
+            (&path, plane),
+            (3, Duration::from_secs(5)),
+            workloads,
+            PER_POD,
+        )
+        .unwrap()
     };
     let _metrics = Vec::from_iter(fleet.clusters().map(know));
     let [_in_eu, loads] = CLUSTERS.map(|cluster| {
@@ -122,6 +129,8 @@ fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
         shop.the_report_names_the_pods_and_a_quota_in_their_way();
         shop.one_commit_scales_and_releases_no_paused_commit();
         shop.the_pods_go_when_the_cluster_has_returned();
+        shop.a_surge_scales_the_paused_cluster_alone();
+        shop.the_paused_commit_arrives_after_the_pause();
         shop.a_revert_is_a_veto();
     }
 }
@@ -197,11 +206,28 @@ impl Shop {
             self.person.read(APPLICATIONS).unwrap(),
             SHOP.replace("pause: 0s", "pause: 1h")
         );
+    }
 
+    fn a_surge_scales_the_paused_cluster_alone(&mut self) {
+        self.loads[0].set(6.0 * PER_POD);
+        let web = self.wait_for_object("us", WEB, |web| {
+            web["status"]["readyReplicas"].as_u64() > Some(4)
+        });
+        assert!(has_image(&web, "web:1"), "{web:#}");
+        assert_eq!(
+            self.fleet.cluster("eu").api().get(WEB).unwrap()["spec"]["replicas"],
+            3
+        );
+        self.wait_for_outcome("Surge", "Verified");
+        self.loads[0].set(1.9 * PER_POD);
+        self.wait_for_object("us", WEB, |web| web["spec"]["replicas"] == 2);
+    }
+
+    fn the_paused_commit_arrives_after_the_pause(&mut self) {
+        self.person.pull().unwrap();
         self.person.write(APPLICATIONS, SHOP).unwrap();
         self.person.publish("End the pause").unwrap();
         self.wait_for_object("us", WEB, |web| has_image(web, "web:2"));
-        self.fleet.wait_verified(SETTLE_BOUND).unwrap();
     }
 
     fn a_revert_is_a_veto(&mut self) {

@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub(crate) struct Checks {
     /// Heads the trio recorded, with the objects each application has there.
-    heads: BTreeMap<Revision, BTreeMap<String, Vec<Value>>>,
+    pub(crate) heads: BTreeMap<Revision, BTreeMap<String, Vec<Value>>>,
     /// Commits of ours that reached the tracked branch.
     pub(crate) landed: Vec<Landed>,
     /// Proposals whose answer a member has taken in.

@@ -237,14 +237,14 @@ impl Trio {
         Ok(self.members.len() - 1)
     }
 
-    /// Waits until one leads.
+    /// Waits until one leads, and all take clients.
     pub(crate) async fn wait_for_leader(&mut self) -> Result<()> {
         let started = clock::now();
         loop {
             for member in &mut self.members {
                 member.process.check()?;
             }
-            match self.find_leader().await {
+            match self.check_sessions().await.and(self.find_leader().await) {
                 Ok(leader) => {
                     self.leader = leader;
                     return Ok(());
@@ -255,6 +255,13 @@ impl Trio {
                 Err(_) => clock::rest(LEADER_POLL).await,
             }
         }
+    }
+
+    async fn check_sessions(&self) -> Result<()> {
+        for at in (0..self.members.len()).filter(|_| self.kind == Kind::Regraft) {
+            regraft::check_sessions(self.connect_to(at).await?).await?;
+        }
+        Ok(())
     }
 
     /// The number of the member that led when it was last looked for.

@@ -61,13 +61,16 @@ pub(super) fn plans(
     Ok(plans)
 }
 
-/// Whether the member at the other end leads, and takes sessions: all must have said that they know them.
+/// Whether the member at the other end leads.
 pub(super) async fn leads(channel: Channel) -> Result<bool> {
     let mut client = StoreClient::new(channel);
     let status = client.status(store::StatusRequest {}).await?.into_inner();
-    if status.leader != status.node_id {
-        return Ok(false);
-    }
+    Ok(status.leader == status.node_id)
+}
+
+/// Fails until the member at the other end has learned that all members know sessions.
+pub(super) async fn check_sessions(channel: Channel) -> Result<()> {
+    let mut client = StoreClient::new(channel);
     let request = store::OpenSessionRequest {
         ttl_ms: SESSION_TTL_MS,
     };
@@ -76,7 +79,7 @@ pub(super) async fn leads(channel: Channel) -> Result<bool> {
     client
         .close_session(store::CloseSessionRequest { session })
         .await?;
-    Ok(true)
+    Ok(())
 }
 
 pub(crate) struct Client {

@@ -54,7 +54,7 @@ fn the_leaders_region_dies_while_a_release_fails() {
             let workloads = names.iter().map(|name| ("default", name.as_str()));
             Prometheus::start_knowing(
                 (&network.dir, plane),
-                Duration::from_secs(30),
+                (1, Duration::from_secs(30)),
                 workloads,
                 PER_POD,
             )
