@@ -153,11 +153,13 @@ fn holds_repair(incident: &Incident, reason: StepReason) -> bool {
     incident.phase == Phase::Committed && holds(InEffect) && holds(Committed)
 }
 
-/// Whether an incident may page. Nothing is broken while a routine change or a clean-up waits.
+/// Whether an incident may page. Nothing is broken while a routine change or a clean-up waits, but the users of a
+/// lost cluster are coming.
 #[must_use]
 pub fn can_page(incident: &Incident) -> bool {
     let signal = incident.class.signal();
-    !signal.is_some_and(|class| class.is_routine() || class.is_quiet())
+    signal == Some(crate::SignalClass::Failover)
+        || !signal.is_some_and(|class| class.is_routine() || class.is_quiet())
 }
 
 /// How long an incident may be open without a plan.

@@ -77,7 +77,7 @@ pub use explain::{
     evidence_against_proposal, is_covered, is_failure_over, is_repaired_by, last_working,
     may_start_outage, next_action, outages, outages_in, people_know, recovery, suspects,
 };
-pub use failover::{Part, join};
+pub use failover::{Part, has_considered, join};
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{
     CHANGED_OUTSIDE_GIT, HOOK_FAILED, boundaries_around, dangers, is_unwanted, limit_ends_at,

@@ -184,7 +184,12 @@ fn check_free(
         let is_stalled = transaction.supports(Feature::Serving)?
             && incident::known(transaction, &lock.incident)?
                 .is_ok_and(|holder| is_stalled(&holder));
-        if lock.incident != *id && lock.expires_at > transaction.now && !is_stalled {
+        // The pods of a failover may take long to start, and hold no other repair up.
+        let is_failover = matches!(lock.scope, LockScope::Named(_))
+            && incident::known(transaction, &lock.incident)?
+                .is_ok_and(|holder| holder.class.is_failover());
+        if lock.incident != *id && lock.expires_at > transaction.now && !is_stalled && !is_failover
+        {
             live.push(lock);
         }
     }

@@ -8,7 +8,7 @@ use crate::metrics::{DesiredReplicas, MinReplicas, min_replicas, workloads};
 use crate::{Effect, Feature, MemberState, Outbox, Target};
 use regraft_model::config::Failover;
 use regraft_model::figures::figure;
-use regraft_model::finding::TargetStatus;
+use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::measure::Metric;
 use regraft_model::overrides::bounds_of;
 use regraft_model::plan::{Bound, Count};
@@ -45,7 +45,7 @@ struct Recalled {
 struct Peers {
     applications: BTreeSet<ApplicationName>,
     remaining: BTreeSet<ClusterName>,
-    /// Unreachable, or not yet healthy again.
+    /// Unreachable, suspended, or not yet healthy again.
     out: BTreeSet<ClusterName>,
     /// The unreachable ones, each with the start of its loss.
     lost: BTreeMap<ClusterName, Timestamp>,
@@ -153,13 +153,15 @@ impl Peers {
         };
         for status in state.statuses.values().filter(moves_users) {
             let cluster = &status.key.cluster;
+            // People suspend a dead cluster to let rollouts go on.
+            let is_suspended = status.sync.state == SyncState::Suspended;
             peers.applications.insert(status.key.application.clone());
             if let Some(since) = lost.get(cluster) {
                 peers.lost.insert(cluster.clone(), *since);
-            } else {
+            } else if !is_suspended {
                 peers.remaining.insert(cluster.clone());
             }
-            if lost.contains_key(cluster) || status.health == Health::Degraded {
+            if lost.contains_key(cluster) || is_suspended || status.health == Health::Degraded {
                 peers.out.insert(cluster.clone());
             }
         }

@@ -36,7 +36,13 @@ impl Assessor {
         out: &mut Outbox,
     ) {
         if status.sync.is(SyncReason::RevisionNotRead) || status.sync.is(SyncReason::NotReadYet) {
-            // The cluster stays visible while a commit is read, so no notice starts again.
+            // The cluster stays visible while a commit is read, so no notice starts again. A failover decides about all targets at
+            // once, and would leave this one out.
+            let failovers = before
+                .notices
+                .iter()
+                .filter(|notice| notice.class.is_failover());
+            status.notices.extend(failovers.cloned());
             return;
         }
         let known = std::mem::take(&mut self.noticed.0);
@@ -61,8 +67,9 @@ impl Assessor {
             let first = known.get(&key).copied().or(reported.map(|last| last.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
-            // So is each new security event.
-            let first = first.filter(|_| signal.class != SignalClass::Security);
+            // So is each new security event, and each further lost cluster.
+            let first = first
+                .filter(|_| !matches!(signal.class, SignalClass::Security | SignalClass::Failover));
             signal.since = first.unwrap_or(signal.since);
             self.noticed.0.insert(key, signal.since);
             let policy = &application.policy;

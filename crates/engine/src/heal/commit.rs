@@ -402,6 +402,12 @@ impl Step<'_> {
     /// (I10).
     pub(super) fn abort_reason(&mut self) -> Option<String> {
         let application = self.application;
+        if self.incident.class.is_failover() {
+            let reason = frozen(self.state, self.sources, application);
+            return reason
+                .or_else(|| self.why_failover_is_outdated())
+                .or_else(|| self.objection());
+        }
         if application.suspend {
             return Some("suspended in its configuration".to_owned());
         }
@@ -417,13 +423,7 @@ impl Step<'_> {
             .plan
             .iter()
             .filter(|_| !self.incident.is_approved());
-        let scaled = self
-            .incident
-            .plan
-            .iter()
-            .flat_map(|plan| plan.action.counts());
-        let others = plan.flat_map(|plan| plan.undoes().also_restores.keys());
-        let mut others = others.chain(scaled.map(|count| &count.target.application));
+        let mut others = plan.flat_map(|plan| plan.undoes().also_restores.keys());
         if let Some(reason) = others.find_map(|name| self.state.why_suspended(name)) {
             return Some(reason);
         }

@@ -6,15 +6,16 @@
 //! Guarantees: applications in different modes never share an incident. A slow application does not hold the others up.
 
 use super::{RETRY_MS, Remediation, Step};
-use crate::{Facts, Outbox};
+use crate::{Facts, MemberState, Outbox};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::Count;
 use regraft_model::{
-    Application, ApplicationName, Class, Incident, IncidentId, Seconds, Signal, SignalClass,
-    Timestamp,
+    Application, ApplicationName, Class, Incident, IncidentId, InvariantId, Plan, Seconds, Signal,
+    SignalClass, Timestamp,
 };
-use regraft_remedy::{Decision, Part, join};
+use regraft_remedy::{Decision, Part, has_considered, join};
 use std::collections::BTreeMap;
 
 /// All members report a loss within this time of each other.
@@ -60,7 +61,10 @@ pub(super) fn needs_incident(
             .is_some_and(|outcome| outcome.kind == OutcomeKind::Recovered);
         mode == Some(application.mode)
             && other.committed.is_none()
-            && (other.is_open() || (other.ended_at >= since && !was_dropped))
+            && (other.is_open()
+                || (other.ended_at >= since
+                    && !was_dropped
+                    && has_considered(other, &application.name)))
     };
     let is_covered = alike.iter().any(covers);
     if !is_covered || alike.iter().any(|other| other.is_open()) {
@@ -70,6 +74,74 @@ pub(super) fn needs_incident(
         && !alike
             .iter()
             .any(|other| other.gathers(&application.repository, class, facts.now))
+}
+
+/// Whether any application of the incident's repository still has such a notice.
+pub(super) fn is_needed(state: &MemberState, incident: &Incident, class: SignalClass) -> bool {
+    state.statuses.values().any(|status| {
+        let application = || state.application(&status.key.application);
+        status.notices.iter().any(|notice| notice.class == class)
+            && application()
+                .is_some_and(|application| application.repository == incident.repository)
+    })
+}
+
+impl Step<'_> {
+    /// Why the plan of one part has to wait: a silence, or the suspension of an application that shares its files.
+    fn hold_of(&self, plan: &Plan) -> Option<String> {
+        let suspension = || {
+            plan.also_changes
+                .iter()
+                .find_map(|name| self.state.why_suspended(name))
+        };
+        self.alert_hold(Some(plan))
+            .map(|hold| hold.message)
+            .or_else(suspension)
+    }
+
+    /// Why a planned failover must not be pushed any more. It rests on the targets that it scales, and not on the one that opened
+    /// its incident.
+    pub(super) fn why_failover_is_outdated(&mut self) -> Option<String> {
+        let (state, plan) = (self.state, self.incident.plan.as_ref()?);
+        let counts = plan.action.counts();
+        let mut changed = counts
+            .iter()
+            .map(|count| &count.target.application)
+            .chain(&plan.also_changes);
+        if let Some(reason) = changed.find_map(|name| state.why_suspended(name)) {
+            return Some(reason);
+        }
+        let class = self.incident.class.signal()?;
+        let is_asked_for = |Count { target, scale, .. }: &Count| {
+            let mut notices = state
+                .statuses
+                .get(target)
+                .into_iter()
+                .flat_map(|status| &status.notices);
+            notices.any(|notice| notice.class == class && notice.workload == scale.workload)
+        };
+        let outdated = counts.iter().find(|count| !is_asked_for(count))?;
+        self.out.prevented(InvariantId::I7);
+        Some(format!(
+            "{} no longer asks for these replicas",
+            outdated.target
+        ))
+    }
+}
+
+/// Whether a person has vetoed the proposal for these notices of an application.
+fn is_vetoed(state: &MemberState, application: &ApplicationName, signals: &[Signal]) -> bool {
+    state.incidents.values().any(|other| {
+        let mut counts = other.plan.iter().flat_map(|plan| plan.action.counts());
+        other
+            .outcome
+            .as_ref()
+            .is_some_and(|outcome| outcome.kind == OutcomeKind::Vetoed)
+            && signals.iter().all(|signal| {
+                other.class.signal() == Some(signal.class) && other.ended_at >= Some(signal.since)
+            })
+            && counts.any(|count| count.target.application == *application)
+    })
 }
 
 /// The incident and the application of a part's id; none for the id of an incident.
@@ -154,10 +226,10 @@ impl Remediation {
                 self.request_trial(step, edits);
                 return None;
             }
-            Decision::Act(plan) => match step.alert_hold(Some(&plan)) {
-                Some(hold) => Decision::Wait {
+            Decision::Act(plan) => match step.hold_of(&plan) {
+                Some(message) => Decision::Wait {
                     until: Timestamp(step.now.0 + RETRY_MS),
-                    message: hold.message,
+                    message,
                     guards: Vec::new(),
                 },
                 None => Decision::Act(plan),
@@ -178,9 +250,10 @@ fn parts_of<'a>(step: &Step<'a>, class: SignalClass) -> Vec<(&'a Application, In
                 .filter(|signal| signal.class == class)
                 .cloned(),
         );
-        let application = (!signals.is_empty())
-            .then(|| step.sources.application(&key.application))
-            .flatten();
+        let application = (!signals.is_empty()
+            && !is_vetoed(step.state, &key.application, &signals))
+        .then(|| step.sources.application(&key.application))
+        .flatten();
         let Some(application) = application.filter(|application| {
             (&application.repository, application.mode)
                 == (&step.incident.repository, step.application.mode)

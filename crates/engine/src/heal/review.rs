@@ -85,10 +85,18 @@ pub(super) fn proceeds_on_timeout(
     incident: &Incident,
     plan: &Plan,
 ) -> bool {
-    let application = sources.application(&incident.application);
-    application
-        .is_some_and(|application| application.policy.review.on_timeout == OnTimeout::Proceed)
-        && state.supports(Feature::Reviews)
+    let scaled = plan
+        .action
+        .counts()
+        .iter()
+        .map(|count| &count.target.application);
+    let mut applications = scaled
+        .chain([&incident.application])
+        .map(|name| sources.application(name));
+    applications.all(|application| {
+        application
+            .is_some_and(|application| application.policy.review.on_timeout == OnTimeout::Proceed)
+    }) && state.supports(Feature::Reviews)
         && needs_person(incident, plan).is_none()
 }
 

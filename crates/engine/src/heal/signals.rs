@@ -286,6 +286,9 @@ pub(super) fn is_still_firing(
     incident: &Incident,
     class: SignalClass,
 ) -> Option<bool> {
+    if class.is_failover() {
+        return Some(failover::is_needed(state, incident, class));
+    }
     let mut is_known = true;
     for cluster in incident.signals.keys() {
         let key = TargetKey::new(&incident.application, cluster);

@@ -108,7 +108,10 @@ impl Engine {
             return;
         };
         for (object, written) in &outcome.objects {
-            if *written == Written::Written && object.workload_kind().is_healed {
+            if *written == Written::Written
+                && object.workload_kind().is_healed
+                && !parts.sync.only_rescales(&object.key())
+            {
                 parts.assess.forget(&object.key());
             }
         }

@@ -148,7 +148,7 @@ impl Syncer {
         let Work {
             mut request,
             differs,
-            ..
+            out_of_sync,
         } = work;
         self.awaits_proof = false;
         request.number = out.next_request();
@@ -169,6 +169,7 @@ impl Syncer {
             inventory: (!replaces).then(|| request.inventory.clone()),
             writes: differs.clone(),
             gone: BTreeSet::new(),
+            rescaled: super::counts::only_rescaled(out_of_sync),
         });
 
         out.push(Effect::Apply(Box::new(request)));

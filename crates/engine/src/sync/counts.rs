@@ -11,7 +11,7 @@ use regraft_model::overrides::{Override, bounds_of};
 use regraft_model::plan::{Bound, Count};
 use regraft_model::{Application, ClusterName, Object, ObjectKey, Seconds, Timestamp};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The time for a write and for its watch event, before it is repeated.
 const RETRY_AFTER: Seconds = Seconds(10);
@@ -40,11 +40,24 @@ pub(crate) fn with_counts<'a>(
 
 /// Whether an object differs because its Application has other counts now. Drift leaves the digest as it is.
 pub(super) fn has_new_count(key: &ObjectKey, paths: &[String]) -> bool {
-    let is_count = |path: &String| {
-        let mut fields = bounds_of(key).iter().map(|bound| bound.field(key));
-        fields.any(|field| path.strip_prefix(".spec.") == Some(field))
-    };
-    paths.iter().any(is_count) && paths.iter().any(|path| path.contains(DIGEST_ANNOTATION))
+    paths.iter().any(|path| is_count(key, path))
+        && paths.iter().any(|path| path.contains(DIGEST_ANNOTATION))
+}
+
+/// The objects that have a new count, and differ in nothing else.
+pub(super) fn only_rescaled(out_of_sync: Vec<(ObjectKey, Vec<String>)>) -> BTreeSet<ObjectKey> {
+    let rescaled = out_of_sync.into_iter().filter(|(key, paths)| {
+        has_new_count(key, paths)
+            && paths
+                .iter()
+                .all(|path| is_count(key, path) || path.contains(DIGEST_ANNOTATION))
+    });
+    rescaled.map(|(key, _)| key).collect()
+}
+
+fn is_count(key: &ObjectKey, path: &str) -> bool {
+    let mut fields = bounds_of(key).iter().map(|bound| bound.field(key));
+    fields.any(|field| path.strip_prefix(".spec.") == Some(field))
 }
 
 /// Writes the counts of a target that waits for a commit. All of its state can be lost.

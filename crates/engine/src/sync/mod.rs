@@ -92,6 +92,8 @@ struct InFlight {
     writes: String,
     /// Objects that were deleted since: the apply's result for them is stale.
     gone: BTreeSet<ObjectKey>,
+    /// Objects of which it changes nothing but a replica count.
+    rescaled: BTreeSet<ObjectKey>,
 }
 
 impl Syncer {
@@ -104,6 +106,13 @@ impl Syncer {
             is_applying: self.in_flight.is_some(),
             rolled_back: None,
         }
+    }
+
+    /// Whether the apply in flight changes only a replica count of an object. A failure of its pods then goes on.
+    pub(crate) fn only_rescales(&self, key: &ObjectKey) -> bool {
+        self.in_flight
+            .as_ref()
+            .is_some_and(|apply| apply.rescaled.contains(key))
     }
 
     /// The apply in flight was stopped.

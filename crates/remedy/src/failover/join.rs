@@ -10,7 +10,7 @@ use crate::set::combined;
 use crate::{guards, message};
 use regraft_model::plan::{Action, Delivery, Rejected, Rescale};
 use regraft_model::text::counted;
-use regraft_model::{ApplicationName, Edit, GuardResult, Plan, SourceFile, SourceTree};
+use regraft_model::{ApplicationName, Edit, GuardResult, Incident, Plan, SourceFile, SourceTree};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -151,11 +151,26 @@ fn left_out(parts: &[Part<'_>], included: &BTreeSet<&ApplicationName>) -> Vec<Re
         .filter(|part| !included.contains(part.application));
     let rejected = others.filter_map(|part| {
         Some(Rejected {
-            alternative: format!("also scale {}", part.application),
+            alternative: alternative(part.application),
             message: why_not(&part.decision)?,
         })
     });
     rejected.collect()
+}
+
+fn alternative(application: &ApplicationName) -> String {
+    format!("also scale {application}")
+}
+
+/// Whether an incident has decided about an application, for it or against it.
+#[must_use]
+pub fn has_considered(incident: &Incident, application: &ApplicationName) -> bool {
+    let alternative = alternative(application);
+    incident.concerns(application)
+        || incident
+            .rejected
+            .iter()
+            .any(|rejected| rejected.alternative == alternative)
 }
 
 fn why_not(decision: &Decision) -> Option<String> {

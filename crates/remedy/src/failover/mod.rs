@@ -9,7 +9,7 @@
 
 mod join;
 
-pub use join::{Part, join};
+pub use join::{Part, has_considered, join};
 
 use crate::actions::counts::{count, in_cluster, rescale};
 use crate::actions::raised::{before_failover, raised_in};

@@ -74,7 +74,7 @@ pub(super) fn concurrent_repairs(case: &Case<'_>, action: &Action) -> GuardResul
         .incidents
         .iter()
         .copied()
-        .filter(|other| other.id != case.incident.id)
+        .filter(|other| other.id != case.incident.id && !other.class.is_failover())
         .filter(|other| match other.phase {
             Phase::Planned | Phase::Locked => true,
             // A merged proposal may be a person's own fix, and their commits hold no repair up.

@@ -8,6 +8,7 @@ mod chart_version;
 mod checker;
 mod decision;
 mod edits;
+mod failover;
 mod guards;
 mod intent;
 mod later_commits;

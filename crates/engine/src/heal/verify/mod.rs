@@ -86,7 +86,14 @@ impl Remediation {
     ) -> Option<Transition> {
         let (incident, application) = (step.incident, step.application);
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
-        if let Some(lock) = step.state.locks.get(&incident.id).cloned() {
+        // A failover lets its lock lapse, because the next one must not wait for its pods.
+        if let Some(lock) = step
+            .state
+            .locks
+            .get(&incident.id)
+            .filter(|_| !incident.class.is_failover())
+            .cloned()
+        {
             self.renew_lease(step, &lock);
         }
         if operation_of(plan).is_some() {

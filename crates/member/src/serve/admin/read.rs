@@ -90,7 +90,11 @@ pub(super) async fn list(
             |it| it.id.to_string(),
         ),
         wire::Kind::Baselines => baselines::baselines(member, &view, name),
-        wire::Kind::Failover => super::failover::failover(member, &view, &request).await,
+        wire::Kind::Failover => {
+            // All services of a cluster share its quotas and nodes.
+            super::permit::require_whole_fleet(rights)?;
+            super::failover::failover(member, &view, &request).await
+        }
         wire::Kind::Unspecified => Err(Refusal::invalid(
             "this member does not support that kind of resource",
             "use the same version of regraft as the member",
