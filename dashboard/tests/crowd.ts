@@ -9,6 +9,8 @@ const LOADS = 5;
 const TARGETS = 10_000;
 /** Between two looks at how many targets the member has reported. */
 const PAUSE_MS = 20_000;
+/** The reports come in bursts, because the member waits before it tries a cluster again. */
+const MAX_LOOKS_WITHOUT_PROGRESS = 8;
 
 scenario(
   "a visitor on loopback pages and searches 10,000 targets, and signs in by a link",
@@ -71,14 +73,15 @@ scenario(
  * The page is closed between two looks, because an open page makes the member list all targets again and again.
  */
 async function openWhenAllAreReported(page: Page, origin: string): Promise<void> {
-  let reported = 0;
+  let [reported, looksWithoutProgress] = [0, 0];
   while (reported < TARGETS) {
     await page.goto("about:blank");
     await sleep(PAUSE_MS);
     await page.goto(origin);
     const count = Number((await link(page, /^[\d,]+ unreachable$/).innerText()).replace(/\D/g, ""));
-    assert(count > reported, `the member has stopped at ${count} of ${TARGETS} targets`);
-    reported = count;
+    looksWithoutProgress = count > reported ? 0 : looksWithoutProgress + 1;
+    assert(looksWithoutProgress < MAX_LOOKS_WITHOUT_PROGRESS, `the member has stopped at ${count} of ${TARGETS} targets`);
+    reported = Math.max(reported, count);
   }
 }
 

@@ -53,7 +53,7 @@ const STORE_CALLS: Rows = &[
 /// Everybody claims to be a later member of the outsider's seat. The module `member` tests a member under its own id.
 const RAFT_CALLS: Rows = &[
     (
-        "Append AppendStream Vote PreVote InstallSnapshot TransferLeader Introduce",
+        "Append AppendStream Vote PreVote InstallSnapshot TransferLeader Introduce Ping",
         &[OUTSIDER],
     ),
     ("Forward ReadIndex ChangeMembers", &[]),
