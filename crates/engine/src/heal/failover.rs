@@ -7,7 +7,7 @@
 
 use super::{RETRY_MS, Remediation, Step};
 use crate::{Facts, MemberState, Outbox};
-use regraft_model::finding::TargetStatus;
+use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Count;
@@ -18,8 +18,12 @@ use regraft_model::{
 use regraft_remedy::{Decision, Part, has_considered, join};
 use std::collections::BTreeMap;
 
-/// All members report a loss within this time of each other.
-const GATHER: Seconds = Seconds(5);
+/// All members report a loss within this time of each other. The targets of a member that has just died have moved by then.
+const GATHER: Seconds = Seconds(8);
+/// A target that has moved reports its need within this time of its first sight.
+const SETTLE: Seconds = Seconds(2);
+/// The longest wait for targets that move, after the time to gather.
+const MAX_MOVE: Seconds = Seconds(15);
 /// Loads end less evenly, and their pods can wait.
 const GATHER_BACK: Seconds = Seconds(30);
 /// After this time on one head, the commit goes without the applications whose builds or dry runs have not ended.
@@ -33,6 +37,8 @@ pub(super) struct Parts {
     by_application: BTreeMap<ApplicationName, Remediation>,
     /// Since when some are undecided.
     waiting_since: Option<Timestamp>,
+    /// When a target was last on its way to another member.
+    moved_at: Timestamp,
 }
 
 /// Whether the notices of a target need a new incident. If another is about to decide, the target looks again.
@@ -202,7 +208,16 @@ impl Remediation {
             .any(|(_, decision, _)| matches!(decision, Decision::Act(_)));
         let awaits_part =
             waiting_since.is_some_and(|since| !has_plan || step.now < since.plus(SLOW_AFTER));
-        if awaits_part || step.now < step.incident.opened_at.plus(gather) {
+        if is_target_moving(step) {
+            self.parts.moved_at = step.now;
+        }
+        let gathered_at = step.incident.opened_at.plus(gather);
+        let settled_at = self
+            .parts
+            .moved_at
+            .plus(SETTLE)
+            .clamp(gathered_at, gathered_at.plus(MAX_MOVE));
+        if awaits_part || step.now < settled_at {
             return None;
         }
         let parts = decided.iter().map(|(application, decision, history)| Part {
@@ -238,6 +253,25 @@ impl Remediation {
         };
         Some((decision, history))
     }
+}
+
+/// Whether a target that may need pods has no report from its present member yet.
+fn is_target_moving(step: &Step<'_>) -> bool {
+    let lost = step.state.lost_clusters();
+    step.state.assignments.iter().any(|(key, assignment)| {
+        let status = step.state.statuses.get(key);
+        let may_need = |application: &Application| {
+            application.repository == step.incident.repository
+                && application.policy.scaling.failover.is_some()
+        };
+        status.is_some_and(|status| {
+            status.fence != assignment.fence || status.sync.state == SyncState::Unknown
+        }) && !lost.contains_key(&key.cluster)
+            && step
+                .sources
+                .application(&key.application)
+                .is_some_and(may_need)
+    })
 }
 
 /// The applications that the incident covers now, each with the incident that it would have alone.

@@ -4,6 +4,7 @@ use super::Verifier;
 use super::result::RepairResult;
 use crate::heal::ladder::reverts_rung;
 use crate::heal::veto::CountState;
+use regraft_model::Seconds;
 use regraft_model::plan::Count;
 
 impl Verifier<'_> {
@@ -56,7 +57,17 @@ impl Verifier<'_> {
         let verified_at = incident
             .phase_since
             .plus(self.application.policy.verify_for);
+        // Rates go on showing the load of the old pods for a few readings.
+        let lags = standing
+            .iter()
+            .map(|count| self.sources.patience(&count.target.cluster));
+        let shown_at = verified_at.max(
+            incident
+                .phase_since
+                .plus(Seconds(2 * lags.max().unwrap_or_default().0)),
+        );
         match self.result_of_signal(&applied) {
+            Some(RepairResult::Same(_)) if self.now < shown_at => RepairResult::TooEarly(None),
             Some(_) if self.now < verified_at => RepairResult::TooEarly(None),
             result => result.unwrap_or(RepairResult::Better(applied)),
         }
