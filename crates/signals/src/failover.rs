@@ -8,8 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The finest step of a baseline.
 const STEP: Seconds = Seconds(300);
-/// A longer period gets longer steps: half an hour in a week.
-const MAX_STEPS: u64 = 336;
 /// A pod may get this multiple of its peak load, as during a surge.
 const LOAD_TOLERANCE: f64 = 1.05;
 
@@ -53,8 +51,7 @@ impl Loss<'_> {
     ) -> Option<Need> {
         let peaks = self.shared.values().filter_map(Summary::peak_per_pod);
         let per_pod = peaks.reduce(f64::max)?;
-        let step = STEP.0.max(period.0 / MAX_STEPS);
-        let times = (0..=period.0 / step).map(|index| from.plus(Seconds(index * step)));
+        let times = (0..=period.0 / STEP.0).map(|index| from.plus(Seconds(index * STEP.0)));
         let needs = times.filter_map(|at| {
             let moved = self.moved_to(cluster, at)?;
             let own = self.usual(cluster, at).unwrap_or(f64::from(pods) * per_pod);

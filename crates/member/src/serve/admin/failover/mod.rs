@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Each row takes a week of forecasts.
-const MAX_ROWS: usize = 20_000;
+const MAX_ROWS: usize = 10_000;
 /// The time to list all pods of a cluster.
 const READ_BOUND: Duration = Duration::from_secs(20);
 
