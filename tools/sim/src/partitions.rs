@@ -335,17 +335,15 @@ impl World {
         let commits = actions
             .filter(|action| action.as_str() == "failover")
             .count();
-        // A person's new replicas may be on their way at the first commit, and get a second one.
-        let is_scaled_by_hand = self
-            .partition
-            .as_ref()
-            .is_some_and(|partition| partition.scaled_at.is_some());
+        // A target gets a later commit if a person's new replicas are on their way at the first, or if its member has just crashed.
+        let late = self.partition.as_ref().map_or(0, |partition| {
+            usize::from(partition.scaled_at.is_some())
+                + usize::from(partition.crash_after_ms >= Some(BLIP_MS))
+        });
         let allowed = match span.end - span.start {
             ..BLIP_MS => 0..=0,
-            COMMITTED_WITHIN_MS.. if self.now >= span.start + COMMITTED_WITHIN_MS => {
-                1..=1 + usize::from(is_scaled_by_hand)
-            }
-            _ => 0..=1 + usize::from(is_scaled_by_hand),
+            COMMITTED_WITHIN_MS.. if self.now >= span.start + COMMITTED_WITHIN_MS => 1..=1 + late,
+            _ => 0..=1 + late,
         };
         if !allowed.contains(&commits) {
             let message = format!(

@@ -174,7 +174,10 @@ impl Workload<'_> {
     fn need(&self) -> Option<Signal> {
         let (target, minimum) = (self.target, &self.minimum);
         let since = *self.peers.lost.values().max()?;
-        if failovers(target).any(|(at, count)| at >= since && count.scale.workload == *self.key) {
+        // A cluster that has just returned still finds itself reported as lost.
+        if self.peers.lost.contains_key(&target.key.cluster)
+            || failovers(target).any(|(at, count)| at >= since && count.scale.workload == *self.key)
+        {
             return None;
         }
         let lost = self.peers.lost.keys().cloned().collect();

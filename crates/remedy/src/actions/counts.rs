@@ -49,6 +49,7 @@ pub(crate) fn count(
     mut scale: Scale,
 ) -> Count {
     let application = case.application;
+    let target = TargetKey::new(&application.name, cluster);
     let floor = application.deployer.is_none().then(|| {
         let counts = application
             .overrides
@@ -56,18 +57,41 @@ pub(crate) fn count(
             .cloned()
             .unwrap_or_default();
         let chosen = counts.without_floor(object, scale.bound);
+        // A person may have lowered their number meanwhile. The old one must not stay as a floor.
+        if !scale.is_raise() && had_no_floor(case, &target, &scale) {
+            scale.to = chosen;
+        }
         scale.to = scale.to.max(chosen);
         FloorChange {
             from: counts.at_least.get(scale.object(), scale.bound),
             to: Some(scale.to).filter(|to| *to > chosen),
         }
     });
-    let target = TargetKey::new(&application.name, cluster);
     Count {
         target,
         scale,
         floor,
     }
+}
+
+/// Whether a scaling returns to a count that regraft once raised by adding the first floor.
+fn had_no_floor(case: &Case<'_>, target: &TargetKey, back: &Scale) -> bool {
+    let repairs = case
+        .incidents
+        .iter()
+        .flat_map(|incident| incident.repairs());
+    let mut counts = repairs.flat_map(|repair| repair.plan.action.counts());
+    counts.any(
+        |Count {
+             target: raised_in,
+             scale,
+             floor,
+         }| {
+            (raised_in, scale.object(), scale.bound, scale.from)
+                == (target, back.object(), back.bound, back.to)
+                && floor.is_some_and(|floor| floor.from.is_none())
+        },
+    )
 }
 
 /// The action of those counts that change something. Without any, it is the first obstacle.
