@@ -28,8 +28,11 @@ export interface Visit {
   expectFailed: (request: RegExp) => void;
 }
 
-/** A test with a browser profile of its own. */
-export function scenario(name: string, body: (visit: Visit) => Promise<void>): void {
+/** A test with a browser profile of its own. A run plays the tests of one group. */
+export function scenario(name: string, body: (visit: Visit) => Promise<void>, group: typeof stage.group = "shop"): void {
+  if (group !== stage.group) {
+    return;
+  }
   void test(name, async () => {
     browser ??= await chromium.launch({ executablePath: executable(), args: FLAGS });
     const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });

@@ -17,7 +17,7 @@ scenario(
   async ({ page, context, expectFailed }) => {
     // The member reaches none of these clusters.
     expectFailed(/status of 409.*\/(tree|events)\?/);
-    // The shop has done its part, and its members would disturb the measurement.
+    // The shop's members would disturb the measurement.
     await ask({ kill: 1 });
     await ask({ kill: 2 });
     const { url } = JSON.parse(await ask("crowd"));
@@ -66,6 +66,7 @@ scenario(
     await heading(page, "Fleet");
     assert(await button(page, "Suspend all").isEnabled());
   },
+  "crowd",
 );
 
 /**

@@ -8,6 +8,7 @@ interface Stage {
   members: [string, string, string];
   tokens: { operator: string; viewer: string };
   issuer: string;
+  group: "shop" | "crowd";
 }
 
 type Request =

@@ -105,7 +105,7 @@ fn five_bad_releases_are_answered_within_three_minutes_while_a_cluster_is_down()
 
 #[test]
 fn replicas_rise_in_a_partition_and_return_to_a_persons_number() {
-    let reached = check(Troubles::Partitions, 8).partitions;
+    let reached = check(Troubles::Partitions, 12).partitions;
     for situation in [
         "failbacks after a return",
         "failbacks for lack of load",

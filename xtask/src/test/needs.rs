@@ -276,6 +276,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "node/members::certificates::members_agree",
     "node/members::keys::cluster",
     "node/people::alerts::a",
+    "node/people::browser::ten_thousand",
     "node/people::forge::proposals",
     "node/people::mirror",
     "node/people::notify::incidents",

@@ -19,6 +19,16 @@ const COMPILED: &str = "node_modules/.cache/tests/main.js";
 
 #[test]
 fn people_see_and_steer_a_fleet_in_a_browser() {
+    play("shop");
+}
+
+#[test]
+fn ten_thousand_targets_are_paged_and_searched() {
+    play("crowd");
+}
+
+/// Runs one group of the tests in `dashboard/tests`.
+fn play(group: &str) {
     let dashboard = regraft_testbed::checkout().join("dashboard");
     assert!(
         dashboard.join("node_modules").exists(),
@@ -29,10 +39,12 @@ fn people_see_and_steer_a_fleet_in_a_browser() {
 
     let mut stage = Stage::start();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut description = stage.description();
+    description["group"] = json!(group);
     let program = Program::new("node")
         .args(["--enable-source-maps", "--test-reporter=spec", COMPILED])
         .current_dir(&dashboard)
-        .env("REGRAFT_STAGE", stage.description().to_string())
+        .env("REGRAFT_STAGE", description.to_string())
         .env(
             "REGRAFT_STAGE_PORT",
             listener.local_addr().unwrap().port().to_string(),
@@ -43,7 +55,8 @@ fn people_see_and_steer_a_fleet_in_a_browser() {
     let status = wait::until("the tests in the browser end", NODE_BOUND, || {
         node.ended().ok_or_else(|| node.log_tail())
     });
-    println!("{}", std::fs::read_to_string(node.log()).unwrap());
+    let log = std::fs::read_to_string(node.log()).unwrap();
+    std::io::stdout().write_all(log.as_bytes()).unwrap();
     assert!(status.unwrap().success(), "a test in the browser failed");
 }
 
