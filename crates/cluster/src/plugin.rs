@@ -234,8 +234,9 @@ mod tests {
 
     /// Whether the process whose id a script wrote is there.
     fn runs(file: &Path) -> Option<bool> {
-        let id = std::fs::read_to_string(file).ok()?;
-        let status = std::fs::read_to_string(format!("/proc/{}/stat", id.trim()));
+        // The shell creates the file before it writes the id.
+        let id: u32 = std::fs::read_to_string(file).ok()?.trim().parse().ok()?;
+        let status = std::fs::read_to_string(format!("/proc/{id}/stat"));
         Some(status.is_ok_and(|it| !it.contains(") Z ")))
     }
 
