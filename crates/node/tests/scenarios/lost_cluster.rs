@@ -222,7 +222,22 @@ impl Shop {
         );
         self.wait_for_outcome("Surge", "Verified");
         self.loads[0].set(1.9 * PER_POD);
-        self.wait_for_object("us", WEB, |web| web["spec"]["replicas"] == 2);
+        let is_calm = |services: &Value| {
+            let is_low =
+                |service: &Value| service["metrics"][0]["value"].as_f64() < Some(2.0 * PER_POD);
+            list(services)
+                .all(is_low)
+                .then_some(())
+                .ok_or(format!("{services:#}"))
+        };
+        self.fleet
+            .wait_for(
+                "the surge ends",
+                REPAIR_BOUND,
+                &["get", "services", "web"],
+                is_calm,
+            )
+            .unwrap();
     }
 
     fn the_paused_commit_arrives_after_the_pause(&mut self) {
