@@ -1,39 +1,35 @@
 //! A running member.
 
+mod tasks;
+
 use crate::backup::{self, BACKUPS_MAX};
 use crate::changes::Subscription;
 use crate::config::Config;
 use crate::database::Closed;
 use crate::error::{BackupError, BarrierError, Error, ProposeError};
-use crate::format::{self, Formats};
+use crate::format::Formats;
 use crate::home::{self, Home};
-use crate::leadership::{self, Leadership};
 use crate::liveness::{self, Liveness};
-use crate::local::{Local, Proposed, Raft, ReadIndexError, check_size};
-use crate::log::{self, size::LogSize};
+use crate::local::{Local, Proposed, ReadIndexError, check_size};
 use crate::members::{self, MemberChange, MembersError};
-use crate::network::ping::{self, Report};
-use crate::network::server::{self, RaftService};
+use crate::network::ping::Report;
 use crate::network::{Peers, Transport};
 use crate::opening::{
     Storage, check_certificate, check_format, check_promises, listen, open_storage, own_disk,
     start_engine,
 };
-use crate::room;
-use crate::seat::{self, Ids};
-use crate::state::StateStore;
+use crate::seat::Ids;
 use crate::state::engine::Applier;
 use crate::state::snapshot::Snapshots;
 use crate::status::{Status, status_of};
 use futures::FutureExt as _;
 use futures::stream::Stream;
 use openraft::async_runtime::watch::WatchReceiver as _;
-use openraft::errors::{InitializeError, RaftError};
 use regraft_identity::{Peer, Tls, incoming};
 use regraft_state::store::{Read, ReadError, Walk};
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -44,8 +40,6 @@ use tonic::transport::server::Connected;
 
 /// How long stopping waits for tasks, and then for the databases to close.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often a watched status is fresh when nothing else changes (times since last contact).
-const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Where a member runs, and how it and others reach each other.
 pub(crate) struct Surroundings<I> {
@@ -523,146 +517,6 @@ impl Replica {
     }
 }
 
-impl Inner {
-    fn serve<C>(
-        &self,
-        incoming: impl Stream<Item = io::Result<C>> + Send + 'static,
-        snapshots: Arc<Snapshots>,
-    ) where
-        C: AsyncRead + AsyncWrite + Connected<ConnectInfo = Peer> + Unpin + Send + 'static,
-    {
-        let service = RaftService::new(Arc::clone(&self.peers), Arc::clone(&self.local), snapshots);
-        let serving = server::serve(incoming, service, self.stop.clone());
-        self.tasks.spawn_on(serving, &self.home.runtime);
-        let pinging = ping::follow(Arc::clone(&self.peers), self.stop.clone());
-        self.tasks.spawn_on(pinging, &self.home.runtime);
-    }
-
-    fn status(&self) -> Status {
-        let recovered = self.recovered.load(Ordering::Acquire);
-        status_of(&self.local, &self.peers, recovered)
-    }
-
-    fn follow_sessions(&self) {
-        let (local, liveness) = (Arc::clone(&self.local), Arc::clone(&self.liveness));
-        let following = liveness::follow(local, liveness, self.stop.clone());
-        self.tasks.spawn_on(following, &self.home.runtime);
-    }
-
-    fn follow_members(&self) {
-        let (local, stop) = (Arc::clone(&self.local), self.stop.clone());
-        self.tasks
-            .spawn_on(members::follow(local, stop), &self.home.runtime);
-        let (local, peers) = (Arc::clone(&self.local), Arc::clone(&self.peers));
-        if peers.ids == Ids::Seated {
-            let following = seat::follow(Arc::clone(&local), Arc::clone(&peers), self.stop.clone());
-            self.tasks.spawn_on(following, &self.home.runtime);
-        }
-        let machine = Arc::clone(&self.config.machine);
-        let following = format::follow(local, peers, machine, self.stop.clone());
-        self.tasks.spawn_on(following, &self.home.runtime);
-    }
-
-    fn follow_log(&self, size: LogSize) {
-        let (local, stop) = (Arc::clone(&self.local), self.stop.clone());
-        let bytes_max = self.config.timings.log_bytes_max;
-        let following = log::size::follow(local, size, bytes_max, stop);
-        self.tasks.spawn_on(following, &self.home.runtime);
-    }
-
-    fn leadership(&self) -> Leadership {
-        Leadership {
-            local: Arc::clone(&self.local),
-            me: self.peers.me,
-            lately: Duration::from_millis(self.config.timings.election_max_ms),
-            timeout: Duration::from_millis(self.config.timings.handover_timeout_ms),
-        }
-    }
-
-    fn follow_room(&self) {
-        let following = leadership::follow(self.leadership(), self.stop.clone());
-        self.tasks.spawn_on(following, &self.home.runtime);
-        let path = self.config.data_dir.join(StateStore::FOLDER);
-        let following = room::follow(self.local.room.clone(), path);
-        self.tasks.spawn_on(following, &self.home.runtime);
-    }
-
-    fn follow_status(&self) {
-        let mut changed = self.local.raft.server_metrics();
-        let (local, peers) = (Arc::clone(&self.local), Arc::clone(&self.peers));
-        let recovered = Arc::clone(&self.recovered);
-        let (status, stop) = (self.status.clone(), self.stop.clone());
-        self.tasks.spawn(async move {
-            let mut every = tokio::time::interval(STATUS_INTERVAL);
-            let mut engine_runs = true;
-            loop {
-                tokio::select! {
-                    biased;
-                    () = stop.cancelled() => return,
-                    _ = every.tick() => {}
-                    gone = changed.changed(), if engine_runs => engine_runs = gone.is_ok(),
-                }
-                peers.learn(addresses(&local.raft));
-                leadership::tick_unless_alone(&local);
-                let now = status_of(&local, &peers, recovered.load(Ordering::Acquire));
-                status.send_if_modified(|old| {
-                    let differs = *old != now;
-                    *old = now;
-                    differs
-                });
-            }
-        });
-    }
-
-    fn follow_recovery(&self) {
-        let raft = self.local.raft.clone();
-        let recovered = Arc::clone(&self.recovered);
-        let stop = self.stop.clone();
-        self.tasks.spawn(async move {
-            tokio::select! {
-                biased;
-                () = stop.cancelled() => {}
-                done = raft.wait_for_recovery(None) => {
-                    recovered.store(done.is_ok(), Ordering::Release);
-                }
-            }
-        });
-    }
-
-    /// Forms the cluster where that is this member's part; a cluster that exists is left as it is.
-    async fn form_cluster(&self) -> Result<(), Error> {
-        let raft = &self.local.raft;
-        let failed = |operation, reason: String| Error::Raft { operation, reason };
-        let exists = raft
-            .is_initialized()
-            .await
-            .map_err(|error| failed("looking for a cluster", error.to_string()))?;
-        if exists {
-            let voters: Vec<u64> = raft.voter_ids().collect();
-            if voters == [self.peers.me] {
-                // Nobody else can lead: no need to wait for an election timeout.
-                let elected = raft.trigger().elect(false).await;
-                elected.map_err(|error| failed("electing itself", error.to_string()))?;
-            }
-            return Ok(());
-        }
-        if !self.config.forms_cluster() {
-            return Ok(());
-        }
-        let members: BTreeMap<u64, openraft::BasicNode> = self
-            .config
-            .peers
-            .iter()
-            .map(|(id, peer)| (*id, openraft::BasicNode::new(&peer.address)))
-            .collect();
-        match raft.initialize(members).await {
-            // A leader spoke to us in between.
-            Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-            Err(error) => Err(failed("forming the cluster", error.to_string())),
-        }
-    }
-}
-
 impl Drop for Inner {
     fn drop(&mut self) {
         self.stop.cancel();
@@ -681,13 +535,6 @@ impl Drop for Inner {
         };
         self.home.runtime.spawn(stopping);
     }
-}
-
-/// Who the members are, and where.
-fn addresses(raft: &Raft) -> BTreeMap<u64, String> {
-    let metrics = raft.metrics().borrow_watched().clone();
-    let members = metrics.membership_config.membership().nodes();
-    members.map(|(id, node)| (*id, node.addr.clone())).collect()
 }
 
 fn all_closed(closed: [Closed; 2]) -> impl Future<Output = ()> + Send + use<> {

@@ -2,6 +2,7 @@
 //! that a dead one delays nobody.
 
 mod acts;
+mod applies;
 mod logs;
 mod probe;
 mod reconfigure;
@@ -9,6 +10,7 @@ mod reconfigure;
 use super::engine::Engine;
 use super::generated::SeededChart;
 use super::hand::{Busy, Hand};
+use applies::{carry_out, failed, not_connected};
 use bytes::Bytes;
 use regraft_api::{ConnectionState, Standing};
 use regraft_cluster::{Agents, Cluster, Preview, Stats};
@@ -17,19 +19,16 @@ use regraft_engine::Event;
 use regraft_model::access::Access;
 use regraft_model::admission::Objection;
 use regraft_model::apply::{
-    ActRequest, ApplyFailure, ApplyOutcome, ApplyRequest, ClusterEvent, KindVersion, Retry,
-    StagedObject,
+    ActRequest, ApplyFailure, ApplyOutcome, ApplyRequest, ClusterEvent, KindVersion, StagedObject,
 };
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::object::ObjectKey;
-use regraft_model::packed::Packed;
 use regraft_model::release::InspectRequest;
 use regraft_model::text::{SubjectError, without_repeats};
 use regraft_process::clock;
 use regraft_telemetry::Vantage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -39,8 +38,6 @@ const QUEUE_EVENTS: usize = 64;
 const NO_CONNECTION: &str = "this member has no connection to the cluster";
 /// Applies of one cluster at the same time; the cluster bounds its requests itself.
 const APPLIES_MAX: usize = 32;
-/// No apply takes longer: waiting for CRDs and namespaces is bounded in itself, and much shorter.
-const APPLY_BOUND: Duration = Duration::from_secs(300);
 
 /// The credentials of clusters, by their names.
 pub(super) type Configured = BTreeMap<ClusterName, ClusterAccess>;
@@ -519,83 +516,6 @@ fn after_loss(place: &Place) -> &'static str {
 fn cut(link: Option<Link>) {
     for running in link.iter().flat_map(|link| link.running.values()) {
         running.cancel.cancel();
-    }
-}
-
-async fn carry_out(
-    cluster: &Cluster,
-    permits: &Semaphore,
-    mut request: ApplyRequest,
-    chart: Option<SeededChart>,
-) -> ApplyOutcome {
-    let _permit = match permits.try_acquire() {
-        Ok(permit) => Ok(permit),
-        // The semaphore is never closed.
-        Err(_) => packed_during(&mut request, permits.acquire()).await,
-    };
-    let late = failed(
-        &request,
-        "TimedOut",
-        &format!("timed out after {}s", APPLY_BOUND.as_secs()),
-    );
-    // Boxed, so that a thousand applies that wait for a permit take no room for their work.
-    tokio::time::timeout(APPLY_BOUND, Box::pin(apply(cluster, request, chart)))
-        .await
-        .unwrap_or(late)
-}
-
-async fn apply(
-    cluster: &Cluster,
-    mut request: ApplyRequest,
-    chart: Option<SeededChart>,
-) -> ApplyOutcome {
-    if let Some(chart) = chart {
-        let earlier = request.inventory_before.entries.keys().cloned().collect();
-        let staged = request
-            .stages
-            .iter_mut()
-            .flat_map(|stage| &mut stage.objects);
-        let staged = staged.collect();
-        if let Err(failure) = chart.keep_existing(cluster, staged, earlier).await {
-            return ApplyOutcome {
-                failures: vec![failure],
-                ..failed(&request, "", "")
-            };
-        }
-    }
-    cluster.apply(request).await
-}
-
-/// Keeps the objects of a request packed during a wait: one commit may bring a thousand requests.
-async fn packed_during<T>(request: &mut ApplyRequest, wait: impl Future<Output = T>) -> T {
-    let staged = request.stages.iter_mut().flat_map(|it| &mut it.objects);
-    let mut places: Vec<_> = staged.map(|it| &mut it.object).collect();
-    let mut packed = Packed::new(places.iter_mut().map(|it| std::mem::take(*it)).collect());
-    packed.pack();
-    let waited = wait.await;
-    for (place, object) in places.into_iter().zip(packed.unpack()) {
-        *place = object;
-    }
-    waited
-}
-
-fn not_connected(request: &ApplyRequest) -> Event {
-    Event::Applied(failed(request, "Unreachable", NO_CONNECTION))
-}
-
-/// Nothing was tried, or it was given up: it may be tried again.
-fn failed(request: &ApplyRequest, reason: &str, message: &str) -> ApplyOutcome {
-    ApplyOutcome {
-        number: request.number,
-        target: request.target.clone(),
-        revision: request.revision.clone(),
-        failures: vec![ApplyFailure {
-            key: None,
-            retry: Retry::Transient,
-            reason: reason.to_owned(),
-            message: message.to_owned(),
-        }],
-        ..ApplyOutcome::default()
     }
 }
 
