@@ -24,6 +24,8 @@ pub struct Snapshot {
     pub revision: Revision,
     /// Files of `.regraft/`.
     pub config: SourceTree,
+    /// Whether those are a member's default configuration. No commit can change them.
+    pub has_default_config: bool,
     /// Directory path (no slashes at either end, root is empty) to its tree.
     pub trees: BTreeMap<String, TreeId>,
     /// The id of each built application's inputs. They can change while its own folder does not.

@@ -109,6 +109,7 @@ impl View<'_> {
         Ok(Snapshot {
             revision: at.clone(),
             config: self.configuration(&commit, default)?,
+            has_default_config: self.configured_root(&commit, default)? != root,
             trees,
             ..Snapshot::default()
         })

@@ -403,15 +403,10 @@ impl<'a> Step<'a> {
         let may_scale =
             class.is_failover() || (class.signal().is_some() && application.scales_each_cluster());
         let head = self.sources.at_head(self.state, &application.repository)?;
-        let file = head
-            .snapshot
-            .as_ref()?
-            .config
-            .files
-            .get(&application.location.file);
-        file.filter(|_| {
-            may_scale && application.deployer.is_none() && self.state.supports(Feature::Failover)
-        })
+        let snapshot = head.snapshot.as_ref()?;
+        let is_in_git = application.deployer.is_none() && !snapshot.has_default_config;
+        let file = snapshot.config.files.get(&application.location.file);
+        file.filter(|_| may_scale && is_in_git && self.state.supports(Feature::Failover))
     }
 
     fn head_tree(&self) -> Option<TreeId> {

@@ -4,6 +4,7 @@
 //! rollout is paused. Flux and Argo CD know no such floors, so their applications get an edit of the manifests.
 
 use crate::case::{Case, Stop};
+use crate::set::can_set_floor;
 use regraft_model::overrides::bounds_of;
 use regraft_model::plan::{Action, Count, FloorChange, Rescale, Scale};
 use regraft_model::{Application, ClusterName, Object, Signal, TargetKey};
@@ -33,12 +34,17 @@ pub fn has_floor(application: &Application, cluster: &ClusterName, signal: &Sign
 }
 
 /// Whether regraft answers a signal about replicas in its cluster alone.
+///
+/// If it cannot edit the Application, it edits the manifests. With `overrides` it pages instead, because those may hide that edit.
 pub(crate) fn is_scaled_alone(case: &Case<'_>, cluster: &ClusterName, signal: &Signal) -> bool {
-    case.definition.is_some()
-        && match signal.class.is_over() {
-            true => has_floor(case.application, cluster, signal),
-            false => signal.replicas > 0 && case.application.scales_each_cluster(),
-        }
+    let application = case.application;
+    if signal.class.is_over() {
+        return case.definition.is_some() && has_floor(application, cluster, signal);
+    }
+    let object = signal.autoscaler.as_ref().unwrap_or(&signal.workload);
+    signal.replicas > 0
+        && application.scales_each_cluster()
+        && (!application.overrides.is_empty() || can_set_floor(case, cluster, object))
 }
 
 /// A scaling in one cluster. `object` is the one in the manifests. The result is never below the count that a person has set.

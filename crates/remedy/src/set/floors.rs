@@ -9,8 +9,8 @@ use crate::case::{Case, Stop};
 use crate::splice::assemble;
 use regraft_model::field::Step;
 use regraft_model::overrides::Counts;
-use regraft_model::plan::Count;
-use regraft_model::{Edit, Location, SourceFile};
+use regraft_model::plan::{Bound, Count};
+use regraft_model::{ClusterName, Edit, Location, ObjectKey, SourceFile};
 use regraft_render::values;
 use serde_json::Value;
 
@@ -19,7 +19,12 @@ pub(crate) fn set_floors(case: &Case<'_>, counts: &[Count]) -> Result<Vec<Edit>,
     let location = &case.application.location;
     let (mut file, mut edits) = (case.definition.cloned(), Vec::new());
     for count in counts {
-        let (steps, value) = (steps_of(count), count.floor.and_then(|floor| floor.to));
+        let steps = steps_of(
+            &count.target.cluster,
+            count.scale.object(),
+            count.scale.bound,
+        );
+        let value = count.floor.and_then(|floor| floor.to);
         let edited = file.and_then(|file| edited(location, &file, &steps, value));
         let (edit, after) = edited.ok_or_else(|| refusal(location, &steps, value))?;
         (edits, file) = (joined(&edits, edit), Some(after));
@@ -27,9 +32,18 @@ pub(crate) fn set_floors(case: &Case<'_>, counts: &[Count]) -> Result<Vec<Edit>,
     Ok(edits)
 }
 
-fn steps_of(Count { target, scale, .. }: &Count) -> [Step; 6] {
-    let (cluster, object) = (target.cluster.as_str(), scale.object());
-    let field = Counts::field(object, scale.bound);
+/// Whether regraft can write a floor for an object into the Application's file.
+pub(crate) fn can_set_floor(case: &Case<'_>, cluster: &ClusterName, object: &ObjectKey) -> bool {
+    let (location, steps) = (
+        &case.application.location,
+        steps_of(cluster, object, Bound::Most),
+    );
+    case.definition
+        .is_some_and(|file| edited(location, file, &steps, Some(u32::MAX)).is_some())
+}
+
+fn steps_of(cluster: &ClusterName, object: &ObjectKey, bound: Bound) -> [Step; 6] {
+    let (cluster, field) = (cluster.as_str(), Counts::field(object, bound));
     ["spec", "overrides", cluster, "atLeast", field, &object.name]
         .map(|name| Step::Field(name.to_owned()))
 }
@@ -82,7 +96,7 @@ fn refusal(location: &Location, steps: &[Step], value: Option<u32>) -> Stop {
         |value| format!("set `{field}` to {value}"),
     );
     let message = format!(
-        "{location}: regraft cannot edit this Application, because its file is generated, or shares the value through a YAML anchor; {action} by hand"
+        "{location}: regraft cannot edit this Application, because its file is generated, is not in Git, or shares the value through a YAML anchor; {action} by hand"
     );
     Stop::escalate("CannotEdit", message)
 }

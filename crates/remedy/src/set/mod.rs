@@ -27,7 +27,7 @@ pub(crate) use built::{set_built, unquoted};
 pub use by_hand::{candidates, differs_only_in};
 
 pub(crate) use extend::extend;
-pub(crate) use floors::set_floors;
+pub(crate) use floors::{can_set_floor, set_floors};
 pub(crate) use join::{combined, joined};
 use place::{NoPlace, find};
 pub use refusal::{Obstacle, Refusal};
