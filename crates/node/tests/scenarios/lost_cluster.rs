@@ -127,6 +127,7 @@ fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
 
     regraft_testbed::one_by_one! {
         shop.the_report_names_the_pods_and_a_quota_in_their_way();
+        shop.the_report_names_nodes_without_room();
         shop.one_commit_scales_and_releases_no_paused_commit();
         shop.the_pods_go_when_the_cluster_has_returned();
         shop.a_surge_scales_the_paused_cluster_alone();
@@ -165,6 +166,20 @@ impl Shop {
             "{table}"
         );
         self.fleet.cluster("us").api().delete(path).unwrap();
+    }
+
+    fn the_report_names_nodes_without_room(&mut self) {
+        let mut on_all_nodes = |verb| {
+            self.fleet
+                .cluster("us")
+                .kubectl([verb, "--selector=!absent"])
+                .unwrap();
+            self.fleet.ask(1, &["get", "failover", "eu"]).unwrap()
+        };
+        let obstacle = "the present nodes have room for only 0 of";
+        let [cordoned, open] = ["cordon", "uncordon"].map(&mut on_all_nodes);
+        assert!(cordoned.contains(obstacle), "{cordoned}");
+        assert!(!open.contains(obstacle), "{open}");
     }
 
     fn one_commit_scales_and_releases_no_paused_commit(&mut self) {
@@ -221,28 +236,17 @@ impl Shop {
             3
         );
         self.wait_for_outcome("Surge", "Verified");
-        self.loads[0].set(1.9 * PER_POD);
-        let is_calm = |services: &Value| {
-            let is_low =
-                |service: &Value| service["metrics"][0]["value"].as_f64() < Some(2.0 * PER_POD);
-            list(services)
-                .all(is_low)
-                .then_some(())
-                .ok_or(format!("{services:#}"))
-        };
-        self.fleet
-            .wait_for(
-                "the surge ends",
-                REPAIR_BOUND,
-                &["get", "services", "web"],
-                is_calm,
-            )
-            .unwrap();
+        self.loads[0].set(1.6 * PER_POD);
+        self.wait_for_object("us", WEB, |web| web["spec"]["replicas"] == 2);
+        self.wait_for_outcome("SurgeOver", "Verified");
     }
 
     fn the_paused_commit_arrives_after_the_pause(&mut self) {
         self.person.pull().unwrap();
-        self.person.write(APPLICATIONS, SHOP).unwrap();
+        self.person
+            .replace(APPLICATIONS, "pause: 1h", "pause: 0s")
+            .unwrap();
+        assert_eq!(self.person.read(APPLICATIONS).unwrap(), SHOP);
         self.person.publish("End the pause").unwrap();
         self.wait_for_object("us", WEB, |web| has_image(web, "web:2"));
     }

@@ -43,6 +43,8 @@ const NORMAL_AFTER: Seconds = Seconds(24 * 3600);
 pub(super) const LOAD_TOLERANCE: f64 = 1.05;
 /// A surge keeps its replicas while it needs this share of them. Retries that have ended must not count.
 const STILL_NEEDED: f64 = 0.7;
+/// A pod without requests uses at most this share of its peak CPU. More is work that the requests do not show.
+const IDLE_SHARE_MAX: f64 = 0.5;
 /// A larger replica count is a mistake.
 const REPLICAS_MAX: f64 = 100_000.0;
 
@@ -53,6 +55,27 @@ pub(super) struct Load {
     over: Option<Signal>,
     /// An autoscaler is adding pods for the surge.
     is_autoscaling: bool,
+    /// The busiest moment of a surge, until its pods have gone.
+    busiest: Option<PodLoad>,
+}
+
+/// The load of an average pod.
+#[derive(Clone, Copy, Debug)]
+struct PodLoad {
+    /// Requests a second.
+    requests: f64,
+    /// CPU cores.
+    cpu: f64,
+}
+
+impl PodLoad {
+    /// The CPU that a pod would use without requests, on the line through this load and a clearly higher one.
+    fn idle_cpu(self, higher: Self) -> Option<f64> {
+        (higher.requests > SURGE_END_RATIO * self.requests).then(|| {
+            let per_request = (higher.cpu - self.cpu) / (higher.requests - self.requests);
+            self.cpu - per_request * self.requests
+        })
+    }
 }
 
 impl Load {
@@ -127,11 +150,23 @@ impl Load {
             usual_throttling,
             usual: carried.load(),
             pods: measured.max(f64::from(desired)).max(1.0),
+            running: measured.max(1.0),
             most,
             workload,
         };
         self.surge = snapshot.surge(self.surge.take());
-        self.over = snapshot.end(self.over.take());
+        let has_surged = self.surge.is_some() || workload.raised_from.is_some();
+        // Throttled pods hide part of their demand.
+        let present = snapshot
+            .pod_load()
+            .filter(|_| snapshot.throttling < THROTTLED_END_SHARE);
+        let known = self
+            .busiest
+            .into_iter()
+            .chain(present)
+            .filter(|_| has_surged);
+        self.busiest = known.max_by(|one, other| one.cpu.total_cmp(&other.cpu));
+        self.over = snapshot.end(self.over.take(), self.busiest);
     }
 }
 
@@ -149,6 +184,8 @@ struct Snapshot<'a> {
     throttling: f64,
     usual_throttling: f64,
     pods: f64,
+    /// Those of the pods that have metrics.
+    running: f64,
     /// The usual requests a second of all pods, if known.
     usual: Option<f64>,
     most: PeakLoad,
@@ -239,12 +276,33 @@ impl Snapshot<'_> {
         }
     }
 
+    fn pod_load(&self) -> Option<PodLoad> {
+        Some(PodLoad {
+            requests: self.requests / self.running,
+            cpu: self.cpu? / self.running,
+        })
+    }
+
+    /// The CPU that goes with the pods beyond `left`, because they use it without any request.
+    fn idle_cpu_beyond(&self, left: u32, busiest: Option<PodLoad>) -> f64 {
+        let idle = self
+            .pod_load()
+            .zip(busiest)
+            .and_then(|(present, busiest)| present.idle_cpu(busiest));
+        let idle = idle
+            .unwrap_or_default()
+            .clamp(0.0, IDLE_SHARE_MAX * self.most.cpu);
+        idle * (self.running - f64::from(left)).max(0.0)
+    }
+
     /// The signal for the end of a surge that regraft scaled for. `known` is the previous signal.
-    fn end(&self, known: Option<Signal>) -> Option<Signal> {
+    fn end(&self, known: Option<Signal>, busiest: Option<PodLoad>) -> Option<Signal> {
         let from = self.workload.raised_from?;
         let fits = |used: f64, carried: f64| used <= LOAD_TOLERANCE * carried * f64::from(from);
         let cpu_fits = match self.cpu {
-            Some(cpu) if self.most.cpu > 0.0 => fits(cpu, self.most.cpu),
+            Some(cpu) if self.most.cpu > 0.0 => {
+                fits(cpu - self.idle_cpu_beyond(from, busiest), self.most.cpu)
+            }
             _ => true,
         };
         if !cpu_fits || !fits(self.requests, self.most.requests) {

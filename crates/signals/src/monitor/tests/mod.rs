@@ -201,6 +201,28 @@ fn a_surge_is_over_when_as_many_pods_as_before_carry_the_load() {
 }
 
 #[test]
+fn the_idle_cpu_of_added_pods_does_not_keep_them_but_heavier_requests_do() {
+    // A pod's peak is half a core.
+    let after_surge = |(idle, per_request): (f64, f64), per_request_after: f64| {
+        let mut world = World::known();
+        (world.workload.replicas, world.workload.raised_from) = (8, Some(2));
+        for (requests, per_request) in [(400.0, per_request), (90.0, per_request_after)] {
+            let cpu = 8.0 * idle + requests * per_request;
+            for _ in 0..5 {
+                world.next(&[(Metric::Requests, requests), (Metric::Cpu, cpu)]);
+            }
+        }
+        world.said()
+    };
+    assert_eq!(
+        after_surge((0.2, 0.006), 0.006),
+        Some(vec![(SignalClass::SurgeOver, 2)])
+    );
+    assert_eq!(after_surge((0.0, 0.03), 0.03), Some(vec![]));
+    assert_eq!(after_surge((0.0, 0.01), 0.04), Some(vec![]));
+}
+
+#[test]
 fn an_autoscaler_is_left_alone_until_it_is_at_its_maximum() {
     let autoscaler = |is_at_maximum| Scaler::Autoscaler {
         key: ObjectKey {
