@@ -15,6 +15,8 @@ use std::path::{Path, PathBuf};
 /// what aliases expand to, at 64 MiB.
 const MAX_FILE_BYTES: u64 = 16 * 1024 * 1024;
 
+const SERVICE_ACCOUNT_TOKEN: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
+
 impl KubeconfigSource {
     /// URL of the API server, without asking it anything.
     ///
@@ -37,6 +39,14 @@ impl KubeconfigSource {
         let current = kubeconfig.current_context.filter(|it| !it.is_empty());
         let names = kubeconfig.contexts.into_iter().map(|it| it.name);
         Ok((current, names.collect()))
+    }
+
+    /// Whether it signs in with the token that Kubernetes mounts into this pod. Only the pod's own cluster accepts that token.
+    #[must_use]
+    pub fn uses_own_service_account(&self) -> bool {
+        self.files()
+            .iter()
+            .any(|file| file == Path::new(SERVICE_ACCOUNT_TOKEN))
     }
 
     /// The files that a client of it is made from, the kubeconfig itself first. People and programs replace them in

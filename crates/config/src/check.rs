@@ -116,7 +116,11 @@ impl Check<'_> {
         let repositories = self.repositories(schema.repositories);
         let sources = self.access(&schema.sources, schema.redirects);
         let decryption = self.decryption(&schema.decryption, &repositories);
-        let mut clusters = self.clusters(schema.clusters, &schema.listen);
+        let dir = schema
+            .kubeconfig_dir
+            .as_ref()
+            .map(|dir| self.path(&dir.value));
+        let mut clusters = self.clusters(schema.clusters, &schema.listen, dir.as_deref());
         let kubeconfig_dir = schema
             .kubeconfig_dir
             .map(|dir| self.kubeconfig_dir(&dir, &mut clusters));
@@ -137,7 +141,8 @@ impl Check<'_> {
         Some(MemberConfig {
             member: MemberId(id),
             rejoin: schema.member.rejoin,
-            runs_in: schema.member.runs_in.map(|it| it.value.as_str().into()),
+            runs_in: (schema.member.runs_in.map(|it| it.value.as_str().into()))
+                .or_else(|| crate::clusters::own_cluster(&clusters)),
             network: schema.network,
             name: schema.member.name.unwrap_or_else(|| format!("member-{id}")),
             cluster: schema.cluster.value,

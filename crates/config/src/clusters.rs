@@ -10,6 +10,9 @@ use regraft_model::problem::{Problem, Severity};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+/// A file in `kubeconfigDir` may have this after its cluster's name.
+const SUFFIX: &str = ".kubeconfig";
+
 /// One cluster, by the name that `Cluster` objects give.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterAccess {
@@ -45,6 +48,7 @@ impl Check<'_> {
         &mut self,
         clusters: Vec<schema::Cluster>,
         listen: &schema::Listen,
+        dir: Option<&Path>,
     ) -> Vec<ClusterAccess> {
         let mut names = BTreeMap::new();
         let access = |cluster: schema::Cluster| {
@@ -55,7 +59,7 @@ impl Check<'_> {
             }
             let name = cluster.name.value.as_str().into();
             let mirror = cluster.mirror;
-            let way = self.way(cluster, listen)?;
+            let way = self.way(cluster, listen, dir)?;
             Some(ClusterAccess { name, way, mirror })
         };
         clusters.into_iter().filter_map(access).collect()
@@ -87,7 +91,7 @@ impl Check<'_> {
         });
         for path in files {
             let file = path.file_name().unwrap_or_default().to_string_lossy();
-            let name = file.strip_suffix(".kubeconfig").unwrap_or(&file);
+            let name = file.strip_suffix(SUFFIX).unwrap_or(&file);
             let covers = |access: &ClusterAccess| {
                 access.name.as_str() == name
                     || access
@@ -147,8 +151,20 @@ impl Check<'_> {
         source
     }
 
-    fn way(&mut self, cluster: schema::Cluster, listen: &schema::Listen) -> Option<Way> {
+    fn way(
+        &mut self,
+        cluster: schema::Cluster,
+        listen: &schema::Listen,
+        dir: Option<&Path>,
+    ) -> Option<Way> {
         let namespace = cluster.namespace.map(|it| it.value);
+        if let (None, false, Some(dir)) = (&cluster.kubeconfig, cluster.agent, dir) {
+            return Some(Way::Kubeconfig(KubeconfigSource {
+                path: file_in(dir, &cluster.name.value),
+                context: cluster.context,
+                namespace,
+            }));
+        }
         let (reason, message, action) = match (&cluster.kubeconfig, cluster.agent) {
             (Some(file), false) => {
                 let source = self.kubeconfig(file, cluster.context, namespace);
@@ -174,6 +190,28 @@ impl Check<'_> {
         self.wrong(&cluster.name, reason, message, action);
         None
     }
+}
+
+/// The kubeconfig of a cluster in `kubeconfigDir`. While it is missing, that cluster is lost.
+fn file_in(dir: &Path, cluster: &str) -> PathBuf {
+    let with_suffix = dir.join(format!("{cluster}{SUFFIX}"));
+    match with_suffix.is_file() {
+        true => with_suffix,
+        false => dir.join(cluster),
+    }
+}
+
+/// The cluster that a member reaches with the service account of its own pod.
+pub(super) fn own_cluster(clusters: &[ClusterAccess]) -> Option<ClusterName> {
+    let is_own = |access: &&ClusterAccess| {
+        access
+            .kubeconfig()
+            .is_some_and(KubeconfigSource::uses_own_service_account)
+    };
+    clusters
+        .iter()
+        .find(is_own)
+        .map(|access| access.name.clone())
 }
 
 /// In the order of their names. Kubernetes keeps the versions of a mounted Secret in hidden entries.

@@ -42,8 +42,8 @@ pub(super) struct File {
     /// The credentials with which the member reaches each cluster. A change [needs no restart](../run/clusters.md). Example: `[]`.
     #[serde(default)]
     pub(super) clusters: Vec<Cluster>,
-    /// A folder with one kubeconfig for each further cluster, named `CLUSTER` or `CLUSTER.kubeconfig`. An entry in `clusters` takes
-    /// precedence over a file. Example: `kubeconfigs`.
+    /// A folder with one kubeconfig for each further cluster, named `CLUSTER` or `CLUSTER.kubeconfig`. An entry in `clusters` can
+    /// add settings to a file, or replace it. Example: `kubeconfigs`.
     pub(super) kubeconfig_dir: Option<Spanned<String>>,
     /// Repairs the applications that Flux or Argo CD deploys. Example: `{rules: [{mode: propose}]}`.
     #[serde(default, deserialize_with = "present")]
@@ -114,7 +114,8 @@ pub(super) struct Member {
     #[serde(default)]
     pub(super) rejoin: bool,
     /// The Kubernetes cluster that the member [runs in](../run/regions.md#say-where-each-member-runs), by its name in `clusters`.
-    /// The member prefers that cluster's applications. Example: `east`.
+    /// The member prefers that cluster's applications. Default: `the cluster whose kubeconfig uses the pod's service account`.
+    /// Example: `east`.
     pub(super) runs_in: Option<Spanned<String>>,
 }
 
@@ -369,7 +370,8 @@ impl Credentials {
 pub(super) struct Cluster {
     /// The name by which Cluster objects refer to these credentials. Example: `east`.
     pub(super) name: Spanned<String>,
-    /// Its kubeconfig file; `proxy-url`, credential plugins and token files work. Example: `east.kubeconfig`.
+    /// Its kubeconfig file; `proxy-url`, credential plugins and token files work. Default: `its file in kubeconfigDir`.
+    /// Example: `east.kubeconfig`.
     pub(super) kubeconfig: Option<Spanned<String>>,
     /// Instead of `kubeconfig`: the member reaches the cluster through the agent of this name. Example: `true`.
     #[serde(default)]
@@ -386,7 +388,7 @@ pub(super) struct Cluster {
 }
 
 fn kubeconfig_or_agent(cluster: &mut Schema) {
-    Choice::ExactlyOne.among(&["kubeconfig", "agent"], cluster);
+    Choice::AtMostOne.among(&["kubeconfig", "agent"], cluster);
 }
 
 /// Credentials of one metrics service. A Cluster refers to them by `metrics.credentials`, and then needs no `url`.

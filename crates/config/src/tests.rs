@@ -43,6 +43,31 @@ fn check(text: &str) -> String {
 }
 
 #[test]
+fn a_member_runs_in_the_cluster_of_its_service_account_and_needs_no_file_of_its_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let token = "tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token";
+    std::fs::write(
+        folder.path().join("home.kubeconfig"),
+        KUBECONFIG.replace("token: hunter2", token),
+    )
+    .unwrap();
+    let clusters = "[{name: eu, kubeconfig: kubeconfig}, {name: gone, mirror: true}, {name: home, mirror: true}]";
+    let text = format!(
+        "{GOOD}kubeconfigDir: {}\nclusters: {clusters}\n",
+        folder.path().display()
+    );
+    let config = read_text(&text).unwrap();
+    assert_eq!(config.runs_in, Some("home".into()));
+    assert_eq!(
+        config.clusters[1].kubeconfig().unwrap().path,
+        folder.path().join("gone")
+    );
+    assert_eq!(config.clusters.len(), 3);
+    let named = read_text(&text.replace("{id: 1}", "{id: 1, runsIn: eu}")).unwrap();
+    assert_eq!(named.runs_in, Some("eu".into()));
+}
+
+#[test]
 fn the_smallest_configuration_is_a_single_member_on_loopback() {
     let config = read_text(GOOD).unwrap();
     assert_eq!(config.member, MemberId(1));

@@ -60,9 +60,12 @@ impl<'a> Fitness<'a> {
         fittest
     }
 
-    /// Whether a member runs in a target's cluster.
+    /// Whether a member runs in a target's cluster. Several Clusters may use the credentials that name its place.
     pub(super) fn runs_beside(&self, member: MemberId, target: &TargetKey) -> bool {
-        self.state.role.places.get(&member) == Some(&target.cluster)
+        self.state.role.places.get(&member).is_some_and(|place| {
+            *place == target.cluster
+                || (self.sources.credentials_of(&target.cluster)).contains_key(place.as_str())
+        })
     }
 
     /// Whether nothing speaks against giving a target to a member.
