@@ -46,7 +46,10 @@ pub(super) async fn watch(member: Arc<Member>) {
                 store(&file, open.as_ref());
                 clock::pause(ROUND_GAP).await;
             }
-        } else if proven_at.elapsed() >= PAGE_AFTER && is_voter(&member) {
+        } else if proven_at.elapsed() >= PAGE_AFTER
+            && is_voter(&member)
+            && !is_heard_by_leader(&member)
+        {
             let page = open.get_or_insert_with(|| Page {
                 since: clock::now(),
                 delivered: BTreeMap::new(),
@@ -62,6 +65,18 @@ pub(super) async fn watch(member: Arc<Member>) {
 fn is_voter(member: &Member) -> bool {
     let status = member.replica.status();
     status.voters.contains(&status.node_id)
+}
+
+/// A member that lags, for example on a full disk, has no proof either. The leader pages for that.
+fn is_heard_by_leader(member: &Member) -> bool {
+    let (me, mut reports) = (
+        member.replica.status().node_id,
+        member.replica.reports().into_values(),
+    );
+    reports.any(|report| {
+        let silent_ms = report.silent_ms.get(&me);
+        silent_ms.is_some_and(|ms| Duration::from_millis(ms + report.age_ms) < ROUND_GAP)
+    })
 }
 
 /// Sends the page to the receivers that need it. Gives whether any of them got it.
