@@ -99,7 +99,7 @@ inCluster:
 # the members take over changes to the Secret and to `clusters` without a restart: docs/run/clusters.md.
 kubeconfigSecret: ""
 
-# Other clusters. An entry takes precedence over a key of `kubeconfigSecret`.
+# Other clusters. An entry without `kubeconfig` or `agent` uses its key in `kubeconfigSecret`.
 clusters: []
 #  - name: east
 #    kubeconfig: { secretName: east-kubeconfig, key: value }

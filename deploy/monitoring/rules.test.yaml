@@ -103,6 +103,16 @@ tests:
         exp_samples:
           - { labels: '{alertname="RegraftMemberCannotWork", member="3"}', value: 1 }
 
+  - name: a Prometheus that sees only a follower gives no alert
+    interval: 1m
+    input_series:
+      - { series: 'regraft_confirmed_timestamp_seconds{job="r", instance="1"}', values: 0+60x10 }
+      - { series: 'regraft_raft_leader{job="r", instance="1"}', values: 0x10 }
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 10m
+        exp_samples: []
+
   - name: members that have all gone still give alerts, and the targets of other jobs give none
     interval: 1m
     input_series:

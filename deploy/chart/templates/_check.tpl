@@ -94,7 +94,7 @@ which is empty if the section is missing.
     {{- fail (printf "Two clusters have the name %s. Rename one; inCluster.name counts too." .name) -}}
   {{- end -}}
   {{- $names = append $names .name -}}
-  {{- if eq (empty .agent) (empty .kubeconfig) -}}
+  {{- if or (and .agent .kubeconfig) (not (or .agent .kubeconfig $.Values.kubeconfigSecret)) -}}
     {{- fail (printf "Cluster %s needs either kubeconfig.secretName or `agent: true`. Set exactly one." .name) -}}
   {{- end -}}
   {{- if and .agent .context -}}

@@ -157,6 +157,8 @@ policies.yaml: |
 {{- $all := list -}}
 {{- if .Values.inCluster.enabled -}}
   {{- $own := dict "name" .Values.inCluster.name "kubeconfig" "in-cluster.kubeconfig" -}}
+  {{- /* With `regions`, the other members read these settings from their entry for this cluster. All must agree. */ -}}
+  {{- range .Values.clusters }}{{ if eq .name $own.name }}{{ $own = merge $own (pick . "namespace" "mirror") }}{{ end }}{{ end -}}
   {{- if (.Values.mirror).enabled }}{{ $_ := set $own "mirror" true }}{{ end -}}
   {{- $all = append $all $own -}}
 {{- end -}}
@@ -165,6 +167,14 @@ policies.yaml: |
   {{- if .agent }}{{ $_ := set $one "agent" true }}{{ end -}}
   {{- with .kubeconfig }}{{ $_ := set $one "kubeconfig" (printf "/secrets/%s/%s" .secretName (.key | default "value")) }}{{ end -}}
   {{- $all = append $all $one -}}
+{{- end -}}
+{{- /* Whoever takes over from another member must keep the status resources of its cluster current. */ -}}
+{{- range and (.Values.mirror).enabled (.Values.regions).members | default list -}}
+  {{- $entry := dict "name" .cluster -}}
+  {{- $isListed := false -}}
+  {{- range $all }}{{ if eq .name $entry.name }}{{ $entry = . }}{{ $isListed = true }}{{ end }}{{ end -}}
+  {{- $_ := set $entry "mirror" true -}}
+  {{- if and $.Values.kubeconfigSecret (not $isListed) }}{{ $all = append $all $entry }}{{ end -}}
 {{- end -}}
 {{- toJson $all -}}
 {{- end -}}

@@ -79,6 +79,26 @@ fn each_release_of_the_example_runs_its_own_member_with_its_own_service_account(
 }
 
 #[test]
+fn all_members_agree_on_the_namespace_and_the_mirror_of_each_cluster() {
+    let values = json!({"mirror": {"enabled": true}, "clusters": [{"name": "eu-west", "namespace": "shop"}]});
+    for cluster in CLUSTERS {
+        let file = files(&render(cluster, &values)).remove(0);
+        let setting = |it: &Value| json!([it["name"], it["namespace"], it["mirror"]]).to_string();
+        let settings =
+            std::collections::BTreeSet::from_iter(items(&file["clusters"]).iter().map(setting));
+        assert_eq!(
+            Vec::from_iter(settings),
+            [
+                r#"["ap-south",null,true]"#,
+                r#"["eu-west","shop",true]"#,
+                r#"["us-east",null,true]"#
+            ],
+            "in {cluster}"
+        );
+    }
+}
+
+#[test]
 fn a_member_that_moves_restarts_no_other_pod() {
     let [home, us, ap] = CLUSTERS;
     let issuer = json!({"issuerRef": {"name": "shared", "kind": "Issuer"}});
@@ -121,7 +141,6 @@ fn with_a_secret_of_kubeconfigs_a_change_of_the_clusters_restarts_no_pod() {
     let after = render(&[
         "--set=clusters[0].name=edge,clusters[0].agent=true",
         "--set=clusters[1].name=east,clusters[1].mirror=true",
-        "--set=clusters[1].kubeconfig.secretName=all,clusters[1].kubeconfig.key=east",
     ]);
     assert_eq!(items(&files(&after)[0]["clusters"]).len(), 3);
     assert_eq!(before.pod(), after.pod());

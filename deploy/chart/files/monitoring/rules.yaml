@@ -127,11 +127,10 @@ groups:
           runbook: Search the log of the leader for `requests to the Git host are failing`. See docs/integrate/forges.md#when-a-forge-fails.
 
       # This rule and the next take a job for regraft's if it had regraft's metrics in the last six hours.
+      # A current member has a leader, even if that one runs in a cluster with another Prometheus.
       - alert: RegraftNoLeader
-        expr: |
-          group by (job) (last_over_time(regraft_raft_leader[6h]))
-          unless on (job) (regraft_raft_leader == 1 and on (job, instance) regraft:member_current)
-        for: 2m
+        expr: group by (job) (last_over_time(regraft_raft_leader[6h])) unless on (job) regraft:member_current
+        for: 1m
         labels: { severity: critical }
         annotations:
           summary: regraft has no leader
