@@ -16,6 +16,7 @@ use serde::Deserialize;
 
 use crate::bootstrap::{self, Parts};
 use crate::clock::{Stopwatch, human};
+use crate::drive::Profile;
 use crate::say;
 use crate::test;
 use crate::workspace::Workspace;
@@ -30,8 +31,8 @@ const AGAIN_MARK: &str = "again: ";
 const TOLD_EVERY: u64 = 100;
 /// More processes than cores help nobody.
 const JOBS_MAX: u64 = 64;
-/// A search of this many seeds is long enough to wait for the build that optimises the state machine.
-const OPTIMISED_SEEDS_MIN: u64 = 1_000;
+/// A search of this many seeds is long enough to wait for a release build.
+const RELEASE_SEEDS_MIN: u64 = 1_000;
 
 /// Which seeds.
 #[derive(Args)]
@@ -74,11 +75,12 @@ enum Said {
 }
 
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
-    if options.seeds >= OPTIMISED_SEEDS_MIN {
-        workspace.optimise();
-    }
-    let prepared = bootstrap::prepare(workspace, Parts::Build)?;
-    let program = test::program(workspace, &prepared, SUITE)?;
+    let (profile, prepared) = if options.seeds >= RELEASE_SEEDS_MIN {
+        (Profile::Release, bootstrap::for_release(workspace)?)
+    } else {
+        (Profile::Dev, bootstrap::prepare(workspace, Parts::Build)?)
+    };
+    let program = test::program(workspace, (&prepared, profile), SUITE)?;
     let watch = Stopwatch::start();
     let shares = shares(options);
     let sums = std::thread::scope(|scope| {

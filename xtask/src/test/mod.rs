@@ -114,11 +114,15 @@ pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
 }
 
 /// Builds the test program of one suite.
-pub(crate) fn program(workspace: &Workspace, prepared: &Prepared, suite: &str) -> Result<PathBuf> {
+pub(crate) fn program(
+    workspace: &Workspace,
+    (prepared, profile): (&Prepared, Profile),
+    suite: &str,
+) -> Result<PathBuf> {
     let metadata = Metadata::read(workspace, prepared)?;
     let mut sources = suites::sources(&metadata)?;
     sources.retain(|source| source.name == suite);
-    let built = suites::build(workspace, prepared, &metadata, &sources)?.pop();
+    let built = suites::build(workspace, (prepared, profile), &metadata, &sources)?.pop();
     Ok(built
         .with_context(|| format!("there is no suite {suite}"))?
         .program)
@@ -147,7 +151,7 @@ impl Run<'_> {
         };
         let mut parts = Vec::from_iter(sources.iter().any(stores).then_some(Part::RocksDb));
         let prepared = bootstrap::prepare(workspace, parts.clone())?;
-        let mut suites = suites::build(workspace, &prepared, metadata, &sources)?;
+        let mut suites = suites::build(workspace, (&prepared, Profile::Dev), metadata, &sources)?;
         jobs::keep_matching(&mut suites, filters);
         if filters.is_empty() {
             self.left_to_full = jobs::leave_to_full(&mut suites);

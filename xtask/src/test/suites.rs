@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::names::Names;
 use crate::bootstrap::Prepared;
+use crate::drive::Profile;
 use crate::metadata::{Metadata, Package, Target};
 use crate::verify::PURE;
 use crate::workspace::Workspace;
@@ -40,12 +41,12 @@ pub(super) struct Suite {
 struct Artifact {
     manifest_path: PathBuf,
     target: Target,
-    profile: Profile,
+    profile: ArtifactProfile,
     executable: PathBuf,
 }
 
 #[derive(Deserialize)]
-struct Profile {
+struct ArtifactProfile {
     test: bool,
 }
 
@@ -82,7 +83,7 @@ pub(super) fn build_all(
 ) -> Result<Vec<Suite>> {
     let built = artifacts(
         workspace,
-        prepared,
+        (prepared, Profile::Dev),
         &["build", "--workspace", "--all-targets"],
     )?;
     suites(sources, &built)
@@ -91,7 +92,7 @@ pub(super) fn build_all(
 /// Builds only these programs.
 pub(super) fn build(
     workspace: &Workspace,
-    prepared: &Prepared,
+    how: (&Prepared, Profile),
     metadata: &Metadata,
     sources: &[Source<'_>],
 ) -> Result<Vec<Suite>> {
@@ -119,7 +120,7 @@ pub(super) fn build(
                 .into_iter()
                 .chain(args.iter().map(String::as_str)),
         );
-        built.extend(artifacts(workspace, prepared, &args)?);
+        built.extend(artifacts(workspace, how, &args)?);
     }
     suites(sources, &built)
 }
@@ -147,7 +148,7 @@ fn name(manifest: &Path, target: &Target) -> String {
 
 fn artifacts(
     workspace: &Workspace,
-    prepared: &Prepared,
+    (prepared, profile): (&Prepared, Profile),
     command: &[&str],
 ) -> Result<Vec<Artifact>> {
     let args = [
@@ -155,7 +156,12 @@ fn artifacts(
         &["--locked", "--message-format=json-render-diagnostics"],
     ]
     .concat();
-    let lines = cargo::dev_build(workspace, prepared, "build the tests", &args)?;
+    let lines = match profile {
+        Profile::Dev => cargo::dev_build(workspace, prepared, "build the tests", &args)?,
+        Profile::Release => run::captured_with_progress(
+            cargo::command(workspace, prepared, &args).arg("--release"),
+        )?,
+    };
     let artifacts = lines
         .lines()
         .filter_map(|line| serde_json::from_str::<Artifact>(line).ok());

@@ -66,7 +66,7 @@ enum Letter {
 
 pub(super) struct World {
     pub(super) now_ms: u64,
-    /// The factor for the times of faults.
+    /// The factor for the times of faults, and for the longest step.
     pub(super) slowness: u64,
     pub(super) dice: Dice,
     pub(super) network: Network,
@@ -236,7 +236,7 @@ impl World {
     }
 
     fn step(&mut self, clients: &mut [Client], working: bool) {
-        let step_ms = 1 + self.dice.below(STEP_MS_MAX);
+        let step_ms = 1 + self.dice.below(self.slowness * STEP_MS_MAX);
         self.now_ms += step_ms;
         self.ledger.book().now_ms = self.now_ms;
         self.wall_ms
