@@ -62,7 +62,8 @@ scenario(
     await page.getByRole("combobox", { name: "Cluster" }).selectOption("edge-99");
     await card(page, "Objects in edge-99").waitFor();
 
-    await page.goto(url);
+    // The first link may have expired.
+    await page.goto(JSON.parse(await ask("crowd")).url);
     await heading(page, "Fleet");
     assert(await button(page, "Suspend all").isEnabled());
   },

@@ -271,6 +271,9 @@ async fn write_until_answered(
     }
 }
 
+/// No answer of a killed leader takes longer.
+const LAST_ANSWER: Duration = Duration::from_millis(400);
+
 /// Writes by our own client; gives when the first write was answered after the leader was killed.
 async fn ask_until_answered(trio: &Trio, killed: &Killed) -> Result<Instant> {
     let tls = Arc::clone(trio.tls.first().context("no certificate")?);
@@ -288,7 +291,9 @@ async fn ask_until_answered(trio: &Trio, killed: &Killed) -> Result<Instant> {
     loop {
         let was_killed = killed.borrow().is_some();
         session.within(BOUND).put("client", "v").await?;
-        if was_killed {
+        // The client is at the leader's site, so that member's last answers arrive at once.
+        let has_waited = killed.borrow().is_some_and(|at| at.elapsed() > LAST_ANSWER);
+        if was_killed || has_waited {
             return Ok(clock::now());
         }
         clock::rest(BETWEEN).await;

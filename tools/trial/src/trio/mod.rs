@@ -272,7 +272,9 @@ impl Trio {
     /// Makes this member of etcd the leader.
     pub(crate) async fn move_etcd_leader(&mut self, to: usize) -> Result<()> {
         if self.leader != to {
-            etcd::move_leader(self.connect().await?, self.connect_to(to).await?).await?;
+            let moving = etcd::move_leader(self.connect().await?, self.connect_to(to).await?);
+            let moved = tokio::time::timeout(START_BOUND, moving).await;
+            moved.context("etcd did not move its leader")??;
             self.wait_for_leader().await?;
         }
         anyhow::ensure!(self.leader == to, "etcd did not move its leader");

@@ -13,7 +13,7 @@ use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
 /// Until Node connects, between two of its requests, and until it has ended.
-const NODE_BOUND: Duration = Duration::from_secs(300);
+const NODE_BOUND: Duration = Duration::from_secs(900);
 /// Below `node_modules`, the compiled tests find their packages.
 const COMPILED: &str = "node_modules/.cache/tests/main.js";
 

@@ -157,7 +157,11 @@ impl Stage {
             Request::Restart(id) => self.fleet.member(id).restart().map(done),
             Request::Crowd => {
                 let dir = self.fleet.dir().join("crowd");
-                let crowd = self.crowd.insert(Crowd::start(&dir, 100, 100)?);
+                let crowd = self
+                    .crowd
+                    .take()
+                    .map_or_else(|| Crowd::start(&dir, 100, 100), Ok)?;
+                let crowd = self.crowd.insert(crowd);
                 crowd.installation.regraft(&["dashboard", "-o", "json"])
             }
         }
