@@ -289,10 +289,8 @@ impl Snapshot<'_> {
             .pod_load()
             .zip(busiest)
             .and_then(|(present, busiest)| present.idle_cpu(busiest));
-        let idle = idle
-            .unwrap_or_default()
-            .clamp(0.0, IDLE_SHARE_MAX * self.most.cpu);
-        idle * (self.running - f64::from(left)).max(0.0)
+        let idle = idle.filter(|idle| (0.0..=IDLE_SHARE_MAX * self.most.cpu).contains(idle));
+        idle.unwrap_or_default() * (self.running - f64::from(left)).max(0.0)
     }
 
     /// The signal for the end of a surge that regraft scaled for. `known` is the previous signal.

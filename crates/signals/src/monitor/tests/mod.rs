@@ -218,6 +218,7 @@ fn the_idle_cpu_of_added_pods_does_not_keep_them_but_heavier_requests_do() {
         after_surge((0.2, 0.006), 0.006),
         Some(vec![(SignalClass::SurgeOver, 2)])
     );
+    assert_eq!(after_surge((0.3, 0.001), 0.001), Some(vec![]));
     assert_eq!(after_surge((0.0, 0.03), 0.03), Some(vec![]));
     assert_eq!(after_surge((0.0, 0.01), 0.04), Some(vec![]));
 }
