@@ -116,7 +116,7 @@ pub use state::{
 pub use status::{ReportDocument, StatusDocument};
 pub use story::{
     Account, Causes, EarlierRepair, Figure, LayerCauses, Observation, Repair, Severity, Story,
-    severity,
+    failover_title, severity,
 };
 pub use unresolved::{Unresolved, remaining_fault, statuses_of, unresolved};
 pub use validation::ValidationDocument;

@@ -244,6 +244,12 @@ impl SignalClass {
             || matches!(self, Self::OperationOver | Self::BackendRecovered)
     }
 
+    /// Whether its notifications are only information. A failover is routine, but it is the first news of a lost cluster.
+    #[must_use]
+    pub const fn is_informational(self) -> bool {
+        self.is_routine() && !matches!(self, Self::Failover)
+    }
+
     /// Whether it never pages, even if it needs a person.
     #[must_use]
     pub const fn is_quiet(self) -> bool {

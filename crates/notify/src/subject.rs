@@ -200,7 +200,7 @@ impl Subject {
             _ if signal.is_some_and(SignalClass::is_quiet) => Severity::Info,
             Some(Delivery::Propose) => Severity::Critical,
             _ if approvals.any(Option::is_some) => Severity::Critical,
-            _ if signal.is_some_and(SignalClass::is_routine) => Severity::Info,
+            _ if signal.is_some_and(SignalClass::is_informational) => Severity::Info,
             _ => Severity::Warning,
         };
         let has_mark = match turn {
@@ -275,11 +275,13 @@ fn about(incident: &Incident) -> About {
     About {
         key: incident.id.to_string(),
         kind: Kind::Incident,
-        title: format!(
-            "{}: {}",
-            incident.application,
-            regraft_api::class_name(incident)
-        ),
+        title: regraft_api::failover_title(incident).unwrap_or_else(|| {
+            format!(
+                "{}: {}",
+                incident.application,
+                regraft_api::class_name(incident)
+            )
+        }),
         application: Some(incident.application.to_string()),
         also_changes: others.map(ToString::to_string).collect(),
         namespace: workloads

@@ -12,6 +12,7 @@ mod timeline;
 
 pub use account::{Account, Figure};
 pub use causes::{Causes, EarlierRepair, LayerCauses};
+pub use sentences::failover_title;
 
 use crate::incident::{CommitDocument, IncidentDocument, vetoable};
 use crate::score::graded;
@@ -232,7 +233,9 @@ pub fn severity(incident: &Incident, mode: Option<Mode>) -> Severity {
         }
         // Its proposal was the one page of this fault, which must not resolve while users may still suffer.
         (_, None) if signal.is_none() && incident.took_its_turn() => Severity::Critical,
-        (_, None) if signal.is_some_and(SignalClass::is_routine) || incident.request.is_some() => {
+        (_, None)
+            if signal.is_some_and(SignalClass::is_informational) || incident.request.is_some() =>
+        {
             Severity::Info
         }
         (_, None) => Severity::Warning,

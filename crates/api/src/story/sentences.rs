@@ -10,7 +10,9 @@ use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::text::quoted;
 use regraft_model::waiting::{awaits_effect, has_not_helped, is_blocked, is_silenced};
+use regraft_model::{SignalClass, facts};
 use regraft_remedy::account::{class_name, listed};
+use std::collections::BTreeSet;
 
 pub(super) fn title(incident: &Incident, clusters: &[ClusterName]) -> String {
     let (name, names) = (
@@ -23,7 +25,29 @@ pub(super) fn title(incident: &Incident, clusters: &[ClusterName]) -> String {
     };
     match incident.class {
         Class::Request(_) => format!("Manual rollback of {place}"),
-        _ => format!("{place}: {}", class_name(incident)),
+        _ => {
+            failover_title(incident).unwrap_or_else(|| format!("{place}: {}", class_name(incident)))
+        }
+    }
+}
+
+/// The title of a failover or of its end; none for other incidents. It names no application, because a failover covers many.
+#[must_use]
+pub fn failover_title(incident: &Incident) -> Option<String> {
+    let lost = incident
+        .signals
+        .values()
+        .flatten()
+        .filter_map(|signal| facts::LOST.of(signal));
+    let lost = BTreeSet::from_iter(lost.flatten());
+    match incident.class.signal()? {
+        SignalClass::Failover if lost.is_empty() => Some("Failover".to_owned()),
+        SignalClass::Failover => Some(format!(
+            "Failover after the loss of {}",
+            listed(lost.into_iter())
+        )),
+        SignalClass::FailoverOver => Some("End of a failover".to_owned()),
+        _ => None,
     }
 }
 

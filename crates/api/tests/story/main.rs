@@ -300,6 +300,36 @@ fn an_unresolved_incident_says_so_and_asks_for_a_person() {
 }
 
 #[test]
+fn a_failover_is_a_warning_that_names_the_lost_cluster() {
+    let told = |class| {
+        let mut told = document(&[("incident.plan", Value::Null)]);
+        let mut signal = Signal::new(
+            &ObjectKey::default(),
+            class,
+            Timestamp(1),
+            "more users".to_owned(),
+        );
+        regraft_model::facts::LOST.set(&mut signal, vec!["ap".to_owned()]);
+        told.incident.class = Class::Signal(class);
+        told.incident.targets.clear();
+        told.incident.signals = [("eu".into(), vec![signal])].into();
+        let story = Story::of(&told);
+        (story.title, story.severity)
+    };
+    assert_eq!(
+        told(SignalClass::Failover),
+        (
+            "Failover after the loss of ap".to_owned(),
+            Severity::Warning
+        )
+    );
+    assert_eq!(
+        told(SignalClass::FailoverOver),
+        ("End of a failover".to_owned(), Severity::Info)
+    );
+}
+
+#[test]
 fn the_story_of_two_nodes_begins_with_the_one_that_regraft_would_replace() {
     let hypothesis = |node| json!({"cause": "node", "subject": node, "confidence": 0.9, "evidenceFor": [], "evidenceAgainst": []});
     let diagnosis = json!({"cause": "node", "hypotheses": [hypothesis("a"), hypothesis("b")]});
