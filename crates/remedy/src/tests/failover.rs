@@ -146,6 +146,20 @@ fn a_staged_application_that_regraft_cannot_edit_is_scaled_in_its_manifests() {
 }
 
 #[test]
+fn a_misspelt_cluster_of_a_failover_gets_a_warning() {
+    let policy = "{apiVersion: regraft.dev/v1alpha1, kind: Policy, metadata: {name: default}, \
+                  spec: {failover: {clusters: [eu-west, us-esat, 'ap-*']}}}";
+    let files = configuration(&format!("{BLOCK}---\n{policy}"));
+    let (fleet, problems) = regraft_render::configuration(&"shop".into(), &files);
+    let messages = Vec::from_iter(problems.iter().map(|problem| &problem.message));
+    assert!(
+        matches!(messages[..], [message] if message.contains("`us-esat`") && message.contains("`us-east`")),
+        "{messages:?}"
+    );
+    assert_eq!(fleet.applications.len(), 1);
+}
+
+#[test]
 fn modes_boundaries_and_the_kill_switch_apply() {
     let outcome = |change: &dyn Fn(&mut Scenario)| {
         let mut scenario = loss(BLOCK, "storefront");

@@ -5,15 +5,16 @@
 
 use super::{Draft, Names};
 use crate::boundary::{boundary, healing_stopped, may_limit};
-use crate::fields::{Fields, Reader};
+use crate::closest::did_you_mean;
+use crate::fields::{Fields, Reader, excerpt};
 use crate::playbook::playbook;
 use crate::policy::policy;
 use crate::reference::KINDS;
 use crate::runbook::runbook;
-use crate::yaml::Node;
+use crate::yaml::{Node, problem};
 use regraft_model::boundary::Boundary;
 use regraft_model::playbook::Playbook;
-use regraft_model::{Mode, Object, Policy, Problem};
+use regraft_model::{Mode, Object, Policy, Problem, Severity};
 use std::collections::BTreeMap;
 
 /// The name of the Policy and of the Playbook that apply if no other is named.
@@ -46,6 +47,10 @@ pub(super) fn policies<'a>(
             policy.playbook = named_playbook(reader, spec, names, &playbooks);
             (policy, mode)
         });
+        problems.extend(
+            read.iter()
+                .flat_map(|(policy, _)| unknown_clusters(draft, policy, names)),
+        );
         policies.extend(read.map(|read| (draft.name, read)));
     }
     if let Some(playbook) = playbooks.remove(DEFAULT)
@@ -58,6 +63,34 @@ pub(super) fn policies<'a>(
         policies.insert(DEFAULT, (built_in, None));
     }
     policies
+}
+
+/// The clusters of a `failover` that this repository lacks. They are no error: another repository, or Flux or Argo CD, may have them.
+fn unknown_clusters(draft: &Draft<'_>, policy: &Policy, names: &Names<'_>) -> Vec<Problem> {
+    let known = names.taken.keys().filter(|(kind, _)| *kind == "Cluster");
+    let known = Vec::from_iter(known.map(|(_, name)| *name));
+    let has_applications = names.taken.keys().any(|(kind, _)| *kind == "Application");
+    let listed = policy
+        .scaling
+        .failover
+        .iter()
+        .flat_map(|failover| &failover.clusters);
+    let unknown = listed
+        .filter(|name| has_applications && !name.ends_with('*') && !known.contains(&name.as_str()));
+    let warning = |name: &String| Problem {
+        severity: Severity::Warning,
+        ..problem(
+            draft.location(),
+            "NoSuchCluster",
+            format!(
+                "`spec.failover.clusters` lists `{}`, but this repository has no such Cluster{}",
+                excerpt(name),
+                did_you_mean(name, known.iter().copied())
+            ),
+            "correct the name, unless the cluster is defined elsewhere",
+        )
+    };
+    unknown.map(warning).collect()
 }
 
 /// The objects of the runbooks that could be read.
