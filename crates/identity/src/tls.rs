@@ -192,12 +192,14 @@ impl Tls {
             .connect(name, stream)
             .await
             .map_err(|error| {
-                std::io::Error::new(
-                    error.kind(),
-                    format!(
-                        "the certificate of {address} does not identify it as {expected}: {error}"
-                    ),
-                )
+                let message = match error.kind() {
+                    std::io::ErrorKind::InvalidData => {
+                        format!("the certificate of {address} does not identify it as {expected}: {error}")
+                    }
+                    // So does a load balancer without a backend.
+                    _ => format!("{address} ended the connection before it showed a certificate: {error}"),
+                };
+                std::io::Error::new(error.kind(), message)
             })
     }
 

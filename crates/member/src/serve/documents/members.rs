@@ -48,7 +48,9 @@ pub(in crate::serve) fn members(view: &View, member: &Member, asked: Asked) -> V
                 contact,
                 last_contact_ms: match id == status.node_id {
                     true => Some(0),
-                    false => leaders.and_then(|it| it.silent_ms.get(&id).copied()),
+                    // A new leader has never heard from a dead member, but this one may have.
+                    false => (leaders.and_then(|it| it.silent_ms.get(&id).copied()))
+                        .or(report.map(|it| it.age_ms).filter(|ms| !is_recent(*ms))),
                 },
                 trouble: match is_member {
                     true => trouble_with(&status, proof, id),
