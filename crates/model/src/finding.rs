@@ -380,6 +380,9 @@ pub struct TargetStatus {
     /// The plans of open incidents whose replica counts are in effect here, with ready pods; since format 6.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub rescaled: BTreeSet<crate::id::PlanId>,
+    /// The workloads with replicas that run here and are not in `verified_inputs` yet, by their keys as text; since format 6.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub new_workloads: BTreeSet<String>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched
@@ -390,6 +393,12 @@ pub struct TargetStatus {
 impl TargetStatus {
     /// A target that reconnects, or moves to another member, is seen again within this time.
     pub const BACK_WITHIN: Seconds = Seconds(20);
+
+    /// Whether it ran a workload when regraft last saw it. `workload` is the key as text.
+    #[must_use]
+    pub fn runs(&self, workload: &str) -> bool {
+        self.verified_inputs.contains_key(workload) || self.new_workloads.contains(workload)
+    }
 
     /// Whether a change came with a version that had failed before.
     #[must_use]

@@ -70,6 +70,7 @@ pub(crate) fn forget(
             // The history of the old cluster does not apply to the new one.
             (status.applied, status.verified, status.unfinished) = (None, None, None);
             status.verified_inputs.clear();
+            status.new_workloads.clear();
             status.earlier.clear();
             status.untried.clear();
             status.releases.clear();

@@ -15,7 +15,7 @@ use regraft_model::plan::{Bound, Count};
 use regraft_model::text::counted;
 use regraft_model::{
     ApplicationName, ClusterName, Health, ObjectKey, PlanId, Seconds, Signal, SignalClass,
-    Timestamp, facts,
+    SyncReason, Timestamp, facts,
 };
 use regraft_remedy::before_failover;
 use regraft_signals::failover::Loss;
@@ -147,7 +147,7 @@ impl Peers {
                     .failover
                     .as_ref()
             };
-            status.verified_inputs.contains_key(&workload)
+            status.runs(&workload)
                 && failover.includes(&status.key.cluster)
                 && theirs().is_some_and(|theirs| theirs.includes(&status.key.cluster))
         };
@@ -317,6 +317,27 @@ pub(crate) fn ends_failover(
         git.replicas(object) == Some(signal.replicas) && failovers(target).any(is_same)
     };
     signal.class.is_over() && (is_raised(target, git, object) || has_ended())
+}
+
+/// The running workloads that no verification has listed yet; none while regraft cannot see them. Their users move too.
+pub(super) fn new_workloads(target: Target<'_>, status: &TargetStatus) -> Option<BTreeSet<String>> {
+    let is_seen = !matches!(
+        status.sync.state,
+        SyncState::Unknown | SyncState::Unreachable | SyncState::Suspended
+    );
+    // An apply is not reported workload by workload.
+    let is_settled = is_seen && !status.sync.is(SyncReason::Applying);
+    let observed = target
+        .observed
+        .filter(|_| is_settled && target.state.supports(Feature::Failover))?;
+    let running = workloads(target.base()?)
+        .filter(|key| !bounds_of(key).is_empty() && observed.live.contains_key(key));
+    let names = running.map(ToString::to_string);
+    Some(
+        names
+            .filter(|name| !status.verified_inputs.contains_key(name))
+            .collect(),
+    )
 }
 
 /// The plans of open incidents whose counts the live objects of a target have, with enough ready pods.

@@ -251,6 +251,8 @@ impl Assessor {
     ) {
         self.notice(target, before, status, out);
         status.rescaled = failover::rescaled(target);
+        status.new_workloads =
+            failover::new_workloads(target, status).unwrap_or_else(|| before.new_workloads.clone());
         status.lacks_nodes = nodes::lacks_nodes(target);
         status.experiments = experiments(target);
         claim(target, status);

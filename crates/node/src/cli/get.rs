@@ -185,7 +185,7 @@ async fn nothing(client: &mut Client, args: &GetArgs) -> String {
         text.push_str("A cluster shares the baselines of a workload once it has 200 samples. `regraft get services` shows how many it has.\n");
     }
     if args.kind.kind == Kind::Failover {
-        text = "No cluster has a verified workload yet. `regraft get applications` shows their state.\n".to_owned();
+        text = "regraft has seen no workload with replicas there. `regraft get applications` shows what runs where.\n".to_owned();
     }
     if args.kind.kind == Kind::Applications {
         let status = status_document(client, args.freshness).await;

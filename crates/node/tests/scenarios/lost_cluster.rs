@@ -28,6 +28,15 @@ metadata: {name: default}
 spec:
   confirmFor: 10s
   verifyFor: 4s
+  cooldown: 5s
+  scaleBackAfter: 10s
+  failover: {clusters: [eu, us], after: 3s}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Policy
+metadata: {name: never-verified}
+spec:
+  verifyFor: 1h
   scaleBackAfter: 10s
   failover: {clusters: [eu, us], after: 3s}
 ";
@@ -47,6 +56,7 @@ kind: Application
 metadata: {name: api}
 spec:
   path: api
+  policy: never-verified
   clusters: [eu, us]
   mode: auto
 ";
@@ -117,7 +127,20 @@ fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
         ["app=web", "app=api"].map(|labels| Load::start(plane, ("default", labels), 1.9 * PER_POD))
     });
     let person = fleet.git.work_clone(&Author::named("alice")).unwrap();
-    fleet.wait_verified(SETTLE_BOUND).unwrap();
+    let is_verified = |targets: &Value| {
+        let verified = list(targets).filter(|it| it["verified"].is_string());
+        (verified.count() == CLUSTERS.len())
+            .then_some(())
+            .ok_or(format!("{targets:#}"))
+    };
+    fleet
+        .wait_for(
+            "web is verified",
+            SETTLE_BOUND,
+            &["get", "applications"],
+            is_verified,
+        )
+        .unwrap();
     let mut shop = Shop {
         loads,
         link: link.into_inner().unwrap(),

@@ -64,6 +64,7 @@ pub(super) fn services(
         let keys = status
             .verified_inputs
             .keys()
+            .chain(&status.new_workloads)
             .filter_map(|key| ObjectKey::from_text(key));
         for key in keys.filter(|key| !bounds_of(key).is_empty()) {
             let shared = baselines.get(&(name.clone(), key.name.clone()));
