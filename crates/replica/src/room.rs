@@ -167,16 +167,14 @@ impl Room {
     }
 }
 
-/// Looks at the free space of the folder `path`, and at what lacked room.
+/// Retries what lacked room, so that a follower, whom nobody asks for anything, notices when there is some again.
+pub(crate) async fn retry(room: Room) {
+    at_each_look(&room, || drop(room.lacking_still())).await;
+}
+
+/// Looks at the free space of the folder `path`.
 pub(crate) async fn follow(room: Room, path: PathBuf) {
-    let mut every = tokio::time::interval(LOOK_INTERVAL);
-    every.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            biased;
-            () = room.stop.cancelled() => return,
-            _ = every.tick() => {}
-        }
+    at_each_look(&room, || {
         let needed = match room.lacks(Part::Reserve) {
             true => ENOUGH_BYTES,
             false => RESERVE_BYTES,
@@ -192,8 +190,19 @@ pub(crate) async fn follow(room: Room, path: PathBuf) {
             _ => None,
         };
         room.report(Part::Reserve, lacking);
-        // Also a follower, whom nobody asks, notices that there is room again.
-        room.lacking_still();
+    })
+    .await;
+}
+
+async fn at_each_look(room: &Room, look: impl Fn()) {
+    let mut every = tokio::time::interval(LOOK_INTERVAL);
+    every.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            () = room.stop.cancelled() => return,
+            _ = every.tick() => look(),
+        }
     }
 }
 

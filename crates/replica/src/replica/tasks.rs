@@ -72,6 +72,8 @@ impl Inner {
         let bytes_max = self.config.timings.log_bytes_max;
         let following = log::size::follow(local, size, bytes_max, stop);
         self.tasks.spawn_on(following, &self.home.runtime);
+        let retrying = room::retry(self.local.room.clone());
+        self.tasks.spawn_on(retrying, &self.home.runtime);
     }
 
     pub(super) fn leadership(&self) -> Leadership {

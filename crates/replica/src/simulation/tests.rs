@@ -115,6 +115,8 @@ fn members_keep_their_promises_whatever_happens() {
 #[test]
 fn members_in_three_regions_keep_their_promises() {
     check(Network::Regions, 1, 3);
+    // A follower's disk is full until only a snapshot can bring it up to date.
+    check(Network::Regions, 965, 1);
 }
 
 #[test]
