@@ -199,13 +199,8 @@ fn listen(heard: &mpsc::Receiver<(u64, Said)>, seeds: u64, watch: Stopwatch) -> 
             Said::Broken(line) => {
                 let is_last = line.starts_with(AGAIN_MARK);
                 traces.entry(process).or_default().push(line);
-                for line in traces
-                    .remove(&process)
-                    .filter(|_| is_last)
-                    .into_iter()
-                    .flatten()
-                {
-                    say::line(&line);
+                if is_last {
+                    say::line(&traces.remove(&process).unwrap_or_default().join("\n"));
                 }
             }
             Said::Sum(sum) => {
