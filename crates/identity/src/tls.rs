@@ -196,7 +196,7 @@ impl Tls {
                     std::io::ErrorKind::InvalidData => {
                         format!("the certificate of {address} does not identify it as {expected}: {error}")
                     }
-                    // So does a load balancer without a backend.
+                    // A load balancer without a backend accepts the connection, and then closes it.
                     _ => format!("{address} ended the connection before it showed a certificate: {error}"),
                 };
                 std::io::Error::new(error.kind(), message)
