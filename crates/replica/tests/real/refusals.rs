@@ -11,7 +11,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 use tonic::transport::Endpoint;
 
 const DAY_MS: i64 = 86_400_000;
@@ -149,6 +149,19 @@ async fn a_certificate_of_another_authority_is_refused_by_both_sides() {
     assert!(!refused.contains("admitted"), "{refused}");
     put(&member, "a=2").await;
     kill(member).await;
+}
+
+/// A load balancer without a backend does this.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_that_closes_at_once_is_not_blamed_on_a_certificate() {
+    let fleet = Fleet::new(3);
+    let balancer = TcpListener::bind(fleet.addresses[&1]).await.unwrap();
+    let close = async { drop(balancer.accept().await.unwrap()) };
+    let (refused, ()) = tokio::join!(ask(&fleet, fleet.tls(2), "shop", 2, 1), close);
+    assert!(
+        refused.contains("ADDRESS ended the connection before it showed a certificate"),
+        "{refused}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,6 +8,7 @@ use crate::serve::member::Member;
 use regraft_model::time::Timestamp;
 use regraft_notify::{MemberFault, Words};
 use regraft_process::clock;
+use regraft_replica::Report;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -46,10 +47,7 @@ pub(super) async fn watch(member: Arc<Member>) {
                 store(&file, open.as_ref());
                 clock::pause(ROUND_GAP).await;
             }
-        } else if proven_at.elapsed() >= PAGE_AFTER
-            && is_voter(&member)
-            && !is_heard_by_leader(&member)
-        {
+        } else if proven_at.elapsed() >= PAGE_AFTER && is_cut_off(&member) {
             let page = open.get_or_insert_with(|| Page {
                 since: clock::now(),
                 delivered: BTreeMap::new(),
@@ -61,22 +59,18 @@ pub(super) async fn watch(member: Arc<Member>) {
     }
 }
 
-/// A member that waits to be added, or that was removed, expects no majority.
-fn is_voter(member: &Member) -> bool {
+/// Whether a member without a majority is cut off. One that waits to be added, or that was removed, expects no majority.
+fn is_cut_off(member: &Member) -> bool {
     let status = member.replica.status();
+    let mut reports = member.replica.reports().into_values();
     status.voters.contains(&status.node_id)
+        && !reports.any(|report| leader_hears(&report, status.node_id))
 }
 
-/// A member that lags, for example on a full disk, has no proof either. The leader pages for that.
-fn is_heard_by_leader(member: &Member) -> bool {
-    let (me, mut reports) = (
-        member.replica.status().node_id,
-        member.replica.reports().into_values(),
-    );
-    reports.any(|report| {
-        let silent_ms = report.silent_ms.get(&me);
-        silent_ms.is_some_and(|ms| Duration::from_millis(ms + report.age_ms) < ROUND_GAP)
-    })
+/// A member that lags, for example on a full disk, has no proof of a majority either. The leader pages for that.
+fn leader_hears(report: &Report, id: u64) -> bool {
+    let silent_ms = report.silent_ms.get(&id);
+    silent_ms.is_some_and(|ms| Duration::from_millis(ms + report.age_ms) < ROUND_GAP)
 }
 
 /// Sends the page to the receivers that need it. Gives whether any of them got it.
@@ -149,5 +143,23 @@ fn store(file: &Path, page: Option<&Page>) {
     };
     if let Err(error) = stored {
         tracing::debug!(%error, "a restart may repeat or forget the page about this member's isolation");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_fresh_report_of_a_recent_answer_shows_that_the_leader_hears_a_member() {
+        let report = |age_ms, silent_ms| Report {
+            age_ms,
+            silent_ms: [(3, silent_ms)].into(),
+            ..Report::default()
+        };
+        assert!(leader_hears(&report(1_000, 500), 3));
+        assert!(!leader_hears(&report(1_000, 500), 2));
+        assert!(!leader_hears(&report(1_000, 60_000), 3));
+        assert!(!leader_hears(&report(60_000, 500), 3));
     }
 }
