@@ -184,6 +184,7 @@ pub(super) fn action_rate(case: &Case<'_>, action: &Action) -> GuardResult {
             .incidents
             .iter()
             .filter(|incident| shares_budget(case, incident) && touches(case, incident, cluster))
+            .filter(|incident| !shares_its_count(case, incident))
             .flat_map(|incident| counted_repairs(incident).chain(pending(case, incident)))
             .filter(|repair| repair.is_like(action))
             .map(|repair| repair.at)
@@ -412,6 +413,20 @@ fn of_application<'a>(
         .iter()
         .copied()
         .filter(move |incident| incident.concerns(name) && incident.is_drill() == is_drill)
+}
+
+/// The commits for one loss of a cluster count once. Only the first counts, and it does not hold the others up.
+fn shares_its_count(case: &Case<'_>, incident: &Incident) -> bool {
+    let lost_at = |incident: &Incident| {
+        let signals = incident.signals.values().flatten();
+        let losses = signals.filter(|signal| signal.class == SignalClass::Failover);
+        losses.map(|signal| signal.since).max()
+    };
+    let loss = lost_at(incident);
+    let came_first = |other: &&Incident| {
+        lost_at(other) == loss && acted_at(other).is_some() && acted_at(other) < acted_at(incident)
+    };
+    loss.is_some() && (loss == lost_at(case.incident) || case.incidents.iter().any(came_first))
 }
 
 /// Drills have their own counts, so they use up nothing that a real repair needs.

@@ -216,3 +216,28 @@ fn an_unverified_release_and_another_repair_do_not_delay_it() {
         .for_each(|status| status.verified = None);
     assert_eq!(scenario.plan().delivery, Delivery::Push);
 }
+
+#[test]
+fn the_commits_for_one_loss_count_as_one_repair() {
+    // Each earlier commit answered the loss that began so many minutes before the present one.
+    let is_pushed = |losses: [i64; 3]| {
+        let mut scenario = loss(BLOCK, "storefront");
+        let plan = scenario.plan();
+        for (number, minutes) in (1..).zip(losses) {
+            let mut earlier = scenario.incident.clone();
+            (earlier.id.0, earlier.application) = (format!("cart-{number}"), "cart".into());
+            (earlier.plan, earlier.phase) = (Some(plan.clone()), regraft_model::Phase::Ended);
+            earlier.committed = Some(super::scenario::revision('b'));
+            earlier.committed_at = Some(regraft_model::Timestamp(scenario.now.0 - number));
+            for signal in earlier.signals.values_mut().flatten() {
+                signal.since.0 -= minutes * 60_000;
+            }
+            scenario.others.push(earlier);
+        }
+        scenario.application.policy.max_same_action_per_day = 10;
+        matches!(scenario.decide(), Decision::Act(plan) if plan.delivery == Delivery::Push)
+    };
+    assert!(is_pushed([0, 0, 0]));
+    assert!(is_pushed([10, 10, 10]));
+    assert!(!is_pushed([10, 20, 30]));
+}

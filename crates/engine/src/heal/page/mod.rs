@@ -57,9 +57,12 @@ impl Remediation {
         if intended_until(incident).is_some_and(|until| now < until.plus(MAX_IDLE)) {
             return None;
         }
-        let is_idle = incident.phase != Phase::Committed
-            && incident.class.signal().is_none()
-            && pager.is_confirmed();
+        let is_urgent = match incident.class.signal() {
+            None => pager.is_confirmed(),
+            // The users of a lost cluster are coming.
+            Some(class) => class == SignalClass::Failover && !incident.waits_for.is_empty(),
+        };
+        let is_idle = incident.phase != Phase::Committed && is_urgent;
         // An outage opens its incident before it is confirmed.
         let first = if incident.is_outage() || incident.repairs().next().is_some() {
             now
