@@ -80,8 +80,8 @@ pub use explain::{
 pub use failover::{Part, has_considered, join};
 pub use git_host::{ChangeLink, GitHost, HostProduct, change_title};
 pub use guards::{
-    CHANGED_OUTSIDE_GIT, HOOK_FAILED, boundaries_around, dangers, is_unwanted, limit_ends_at,
-    unwanted_since,
+    CHANGED_OUTSIDE_GIT, HOOK_FAILED, boundaries_around, boundary_against, dangers, is_unwanted,
+    limit_ends_at, unwanted_since,
 };
 pub use hindsight::{done_by_hand, grade, is_verified};
 pub use hooks::hooks_not_undone;

@@ -17,6 +17,7 @@ const CLUSTERS: [&str; 2] = ["eu", "us"];
 /// The most requests a second that a pod has served. Each workload has two pods.
 const PER_POD: f64 = 20.0;
 const APPLICATIONS: &str = ".regraft/applications.yaml";
+const POLICIES: &str = ".regraft/settings.yaml";
 const SETTINGS: &str = "
 {apiVersion: regraft.dev/v1alpha1, kind: Cluster, metadata: {name: eu}, spec: {metrics: {interval: 5s}}}
 ---
@@ -86,7 +87,7 @@ struct Shop {
 fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
     let api = with_replicas("api", 2).replace("  replicas: 2\n", "");
     let files = [
-        (".regraft/settings.yaml", SETTINGS),
+        (POLICIES, SETTINGS),
         (APPLICATIONS, SHOP),
         ("web/web.yaml", &with_replicas("web", 2)),
         ("api/api.yaml", &api),
@@ -151,10 +152,12 @@ fn the_other_cluster_gets_pods_until_the_lost_one_returns() {
     regraft_testbed::one_by_one! {
         shop.the_report_names_the_pods_and_a_quota_in_their_way();
         shop.the_report_names_nodes_without_room();
+        shop.the_report_names_the_settings_that_hold_regraft_back();
         shop.one_commit_scales_and_releases_no_paused_commit();
         shop.the_pods_go_when_the_cluster_has_returned();
         shop.a_surge_scales_the_paused_cluster_alone();
         shop.the_paused_commit_arrives_after_the_pause();
+        shop.a_failover_that_the_rate_limit_holds_pages();
         shop.a_revert_is_a_veto();
     }
 }
@@ -203,6 +206,47 @@ impl Shop {
         let [cordoned, open] = ["cordon", "uncordon"].map(&mut on_all_nodes);
         assert!(cordoned.contains(obstacle), "{cordoned}");
         assert!(!open.contains(obstacle), "{open}");
+    }
+
+    /// Waits until the report about the loss of `eu` has a text.
+    fn wait_for_text(&self, text: &str) {
+        let what = format!("the report says {text:?}");
+        let table = || {
+            let table = self.fleet.ask(1, &["get", "failover", "eu"]).unwrap();
+            table.contains(text).then_some(()).ok_or(table)
+        };
+        wait::until(&what, REPAIR_BOUND, table).unwrap();
+    }
+
+    fn the_report_names_the_settings_that_hold_regraft_back(&mut self) {
+        let boundary = |spec: &str| {
+            format!(
+                "{SHOP}---\n{{apiVersion: regraft.dev/v1alpha1, kind: Boundary, metadata: {{name: small}}, spec: {spec}}}\n"
+            )
+        };
+        for (applications, text) in [
+            (
+                boundary("{clusters: [us], maxReplicas: 3}"),
+                "boundary small allows at most 3",
+            ),
+            (
+                boundary("{allow: [rollback_deployment]}"),
+                "boundary small does not allow",
+            ),
+            (
+                SHOP.replace("mode: auto", "mode: observe"),
+                "its mode is `observe`",
+            ),
+            (
+                SHOP.replace("mode: auto", "mode: auto\n  suspend: true"),
+                "it is suspended",
+            ),
+            (SHOP.to_owned(), "would raise its autoscaler's maximum"),
+        ] {
+            self.person.write(APPLICATIONS, &applications).unwrap();
+            self.person.publish("Change the limits").unwrap();
+            self.wait_for_text(text);
+        }
     }
 
     fn one_commit_scales_and_releases_no_paused_commit(&mut self) {
@@ -274,8 +318,30 @@ impl Shop {
         self.wait_for_object("us", WEB, |web| has_image(web, "web:2"));
     }
 
-    fn a_revert_is_a_veto(&mut self) {
+    fn a_failover_that_the_rate_limit_holds_pages(&mut self) {
+        let limited = SETTINGS.replace("  failover:", "  maxActionsPerHour: 1\n  failover:");
+        self.person.write(POLICIES, &limited).unwrap();
+        self.person.publish("Allow one repair an hour").unwrap();
         self.lose_eu();
+        let has_paged = |incidents: &Value| {
+            let mut held =
+                list(incidents).filter(|it| it["class"] == "Failover" && it["phase"] == "Open");
+            let has_paged = held.any(|it| it.to_string().contains("\"Paged\""));
+            has_paged.then_some(()).ok_or(format!("{incidents:#}"))
+        };
+        self.fleet
+            .wait_for(
+                "the failover pages",
+                2 * REPAIR_BOUND,
+                &["get", "incidents"],
+                has_paged,
+            )
+            .unwrap();
+        self.person.write(POLICIES, SETTINGS).unwrap();
+        self.person.publish("Raise the limit again").unwrap();
+    }
+
+    fn a_revert_is_a_veto(&mut self) {
         self.wait_for_object("us", WEB, |web| is_doubled(&web["spec"]["replicas"]));
         self.person.pull().unwrap();
         let veto = self.person.revert("HEAD").unwrap();

@@ -16,8 +16,8 @@ mod shared;
 mod veto;
 
 pub(crate) use approval::{has_rights, is_approved, needs_person};
-pub use boundaries::boundaries_around;
 pub(crate) use boundaries::{also_changed, is_protected, within_caps};
+pub use boundaries::{boundaries_around, boundary_against};
 pub use dangerous::dangers;
 pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};
 pub(crate) use deployer::{cannot_edit, outside_git, reported as deployer_status};

@@ -10,11 +10,11 @@ pub(crate) use reach::also_changed;
 
 use super::{is_below, passed, propose, refused};
 use crate::case::{Case, Stop};
-use reach::{Reach, of_keys, reach_of, reach_of_repair};
+use reach::{Reach, of_counts, of_keys, reach_of, reach_of_repair};
 use regraft_model::boundary::Boundary;
-use regraft_model::plan::{Action, Answer};
+use regraft_model::plan::{Action, Answer, Count, Rescale};
 use regraft_model::{Application, Edit, Fleet, Guard, GuardResult, ObjectKey, Remedy, Seconds};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const DAY: Seconds = Seconds(24 * 3600);
 /// Most boundaries that a message names.
@@ -126,6 +126,22 @@ pub fn boundaries_around<'k>(
         .take(MAX_NAMED)
         .map(|(name, boundary)| (name.clone(), Box::new(limits(boundary))))
         .collect()
+}
+
+/// How a boundary would keep regraft from raising a count in full.
+#[must_use]
+pub fn boundary_against(fleet: &Fleet, count: &Count) -> Option<String> {
+    let action = Action::Rescale(Rescale {
+        counts: vec![count.clone()],
+        lost: BTreeSet::new(),
+    });
+    let (remedy, reach) = (action.remedy()?, of_counts(action.counts()));
+    let mut covering = (fleet.boundaries.iter())
+        .filter(|(_, boundary)| reach.iter().any(|part| part.is_within(boundary)));
+    covering.find_map(|(name, boundary)| {
+        let breach = forbids(boundary, remedy).or_else(|| caps::breach(boundary, &action))?;
+        Some(format!("boundary {name} {breach}"))
+    })
 }
 
 fn covering<'a>(case: &Case<'a>, reach: &[Reach<'_>]) -> Vec<(&'a String, &'a Boundary)> {

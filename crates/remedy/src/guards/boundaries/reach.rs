@@ -154,7 +154,7 @@ pub(super) fn reach_of_repair<'a>(
     reach.into_iter().collect()
 }
 
-fn of_counts(counts: &[Count]) -> Vec<Reach<'_>> {
+pub(super) fn of_counts(counts: &[Count]) -> Vec<Reach<'_>> {
     let reach = counts.iter().map(|Count { target, scale, .. }| Reach {
         application: &target.application,
         clusters: std::slice::from_ref(&target.cluster),

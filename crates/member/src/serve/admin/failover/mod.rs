@@ -2,6 +2,7 @@
 //!
 //! Each remaining cluster is read by a member that works on it, so all its services share one count of quotas and nodes.
 
+mod obstacles;
 mod rows;
 
 use super::refusal::Refusal;
@@ -73,7 +74,7 @@ pub(super) async fn failover(
     let (theirs, own) = futures::join!(theirs, own);
     tokio::task::block_in_place(|| {
         for (cluster, live) in &own {
-            rows::fill(&mut rows, &services, (cluster, live), clock::now());
+            rows::fill(&mut rows, (view, &services), (cluster, live), clock::now());
         }
     });
     for (id, answer) in theirs {

@@ -1,13 +1,12 @@
 //! The rows of the report, from the shared baselines and from the live objects of each remaining cluster.
 
+use super::obstacles;
 use regraft_api::{FailoverAnswer, FailoverDocument, FailoverPeak};
 use regraft_detect::nodes::{Headroom, Roster};
 use regraft_diff::scale_target;
 use regraft_engine::baselines::own;
 use regraft_model::overrides::bounds_of;
 use regraft_model::plan::Bound;
-use regraft_model::text::counted;
-use regraft_model::workload::Pods;
 use regraft_model::{ApplicationName, ClusterName, Object, ObjectKey, Seconds, Timestamp};
 use regraft_signals::failover::Loss;
 use regraft_signals::metrics::Summary;
@@ -22,8 +21,6 @@ pub(super) struct Service {
     pub(super) applications: BTreeMap<ClusterName, ApplicationName>,
     /// The clusters that a Policy's `failover` covers.
     covered: BTreeSet<ClusterName>,
-    /// The multiple of its replicas that the Policy allows in each cluster.
-    limits: BTreeMap<ClusterName, u32>,
     shared: BTreeMap<ClusterName, Summary>,
 }
 
@@ -72,11 +69,9 @@ pub(super) fn services(
                 workload: key,
                 applications: BTreeMap::new(),
                 covered: BTreeSet::new(),
-                limits: BTreeMap::new(),
                 shared: BTreeMap::new(),
             });
             service.applications.insert(cluster.clone(), name.clone());
-            service.limits.insert(cluster.clone(), scaling.limit);
             service
                 .shared
                 .extend(shared.map(|shared| (cluster.clone(), own(&shared.known, cluster).0)));
@@ -140,7 +135,7 @@ pub(super) fn blank(
 /// Completes the rows of one remaining cluster.
 pub(super) fn fill(
     rows: &mut [FailoverDocument],
-    services: &[Service],
+    (view, services): (&View, &[Service]),
     (cluster, live): (&ClusterName, &Result<Live, String>),
     now: Timestamp,
 ) {
@@ -154,9 +149,8 @@ pub(super) fn fill(
     let autoscalers = seen
         .iter()
         .flat_map(|live| live.autoscalers.iter().flatten());
-    let maxima = BTreeMap::from_iter(
-        autoscalers.filter_map(|it| Some((scale_target(it)?, Bound::Most.of(it)))),
-    );
+    let autoscalers =
+        BTreeMap::from_iter(autoscalers.filter_map(|it| Some((scale_target(it)?, it))));
     for of_loss in rows.chunk_by_mut(|one, other| one.lost == other.lost) {
         let mut room = Headroom::new(nodes, quotas);
         for row in of_loss
@@ -170,16 +164,15 @@ pub(super) fn fill(
             };
             let workload = seen.and_then(|live| live.workloads.get(&row.workload));
             row.pods = workload.map(|workload| Bound::Most.of(workload));
-            row.maximum = maxima.get(&row.workload).copied();
+            let autoscaler = autoscalers.get(&row.workload).copied();
+            row.maximum = autoscaler.map(|autoscaler| Bound::Most.of(autoscaler));
             row.unknown.clear();
             forecast(row, &services[index], cluster, now);
             match (live, workload) {
-                (Ok(live), Some(workload)) => check(
-                    row,
-                    (live, workload),
-                    services[index].limits[cluster],
-                    &mut room,
-                ),
+                (Ok(live), Some(workload)) => {
+                    obstacles::check_scaling(row, view, (workload, autoscaler));
+                    obstacles::check_room(row, (live, workload), &mut room);
+                }
                 (Ok(_), None) => row
                     .unknown
                     .push(format!("{cluster} does not have this workload now")),
@@ -219,7 +212,7 @@ fn forecast(row: &mut FailoverDocument, service: &Service, cluster: &ClusterName
         )),
         Some(_) if need.is_none() => row
             .unknown
-            .push("no cluster has shared the load of one pod".to_owned()),
+            .push("no cluster has shared the load of one pod; check that Prometheus has the kubelet's container metrics".to_owned()),
         Some(_) if requests(cluster).is_none() => {
             row.notes.push(format!(
                 "{cluster} has shared no baseline of its requests, so its pods count as full"
@@ -233,74 +226,4 @@ fn forecast(row: &mut FailoverDocument, service: &Service, cluster: &ClusterName
         }
         Some(_) => {}
     }
-}
-
-/// Checks what limits the missing pods.
-fn check(
-    row: &mut FailoverDocument,
-    (live, workload): (&Live, &Object),
-    limit: u32,
-    room: &mut Headroom<'_>,
-) {
-    let (Some(needed), Some(pods)) = (row.peak.map(|peak| peak.pods), row.pods) else {
-        return;
-    };
-    let missing = needed.saturating_sub(pods);
-    if missing == 0 {
-        return;
-    }
-    let most = row.maximum.unwrap_or(pods);
-    let is_scalable = workload.workload_kind().pods == Pods::Interchangeable
-        && !workload.claims_volumes()
-        && !workload.recreates_pods();
-    match row.maximum {
-        _ if needed <= most => {}
-        Some(maximum) if !row.has_failover => row
-            .obstacles
-            .push(format!("its autoscaler's maximum is {maximum}")),
-        None if !row.has_failover => row
-            .obstacles
-            .push("it has no autoscaler, and its Policy has no `failover`".to_owned()),
-        None if !is_scalable => row
-            .obstacles
-            .push("regraft adds no pods that have a volume or an identity of their own".to_owned()),
-        _ if needed > most.saturating_mul(limit) => {
-            row.obstacles.push(format!(
-                "`scaleLimit` allows only {}",
-                counted(most.saturating_mul(limit) as usize, "pod")
-            ));
-        }
-        Some(maximum) => row.notes.push(format!(
-            "regraft would raise its autoscaler's maximum of {maximum}"
-        )),
-        None => {}
-    }
-    let more = |allowed: u32| {
-        format!(
-            "only {allowed} of {}",
-            counted(missing as usize, "more pod")
-        )
-    };
-    if let Some(quota) = room.take_quota(workload, missing) {
-        row.obstacles.push(format!(
-            "`{}` of quota {} allows {}",
-            quota.resource,
-            quota.name,
-            more(quota.allows)
-        ));
-    }
-    let placed = room.take_nodes(workload, missing);
-    if placed < missing && live.nodes.is_ok() {
-        row.obstacles
-            .push(format!("the present nodes have room for {}", more(placed)));
-    }
-    let unread = [
-        ("autoscalers", live.autoscalers.as_ref().err()),
-        ("quotas", live.quotas.as_ref().err()),
-        ("nodes", live.nodes.as_ref().err()),
-    ];
-    let unread = unread
-        .into_iter()
-        .filter_map(|(what, why)| Some(format!("regraft cannot read the {what}: {}", why?)));
-    row.unknown.extend(unread);
 }
