@@ -31,13 +31,9 @@ pub(crate) fn boundaries(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Op
             "the repair only removes what regraft added",
         ));
     };
-    let covering = covering(case, &reach_of(case, action, edits));
-    for (name, boundary) in &covering {
-        let breach = forbids(boundary, remedy).or_else(|| caps::breach(boundary, action));
-        if let Some(breach) = breach {
-            let message = format!("boundary {name} {breach}");
-            return Some(refused(Guard::Boundaries, message));
-        }
+    let covering = covering(case.fleet, &reach_of(case, action, edits));
+    if let Some(message) = first_breach(&covering, remedy, action) {
+        return Some(refused(Guard::Boundaries, message));
     }
     let used_up = covering.iter().find_map(|(name, boundary)| {
         Some(format!("boundary {name} {}", is_used_up(case, boundary)?))
@@ -73,7 +69,7 @@ pub(crate) fn within_caps(case: &Case<'_>, mut action: Action) -> Result<Action,
     if case.fleet.boundaries.is_empty() || action.remedy().is_none() {
         return Ok(action);
     }
-    for (_, boundary) in covering(case, &reach_of(case, &action, &[])) {
+    for (_, boundary) in covering(case.fleet, &reach_of(case, &action, &[])) {
         caps::cut(boundary, &mut action);
     }
     let is_ahead = action.scale().is_some_and(|scale| scale.is_ahead());
@@ -99,7 +95,7 @@ pub(crate) fn is_protected(case: &Case<'_>, path: &str, object: &ObjectKey) -> b
     });
     // A person reviews the whole commit if the repaired workloads are critical too.
     let failing = of_keys(case.application, crate::explain::repaired(case));
-    covering(case, &Vec::from_iter(reach))
+    covering(case.fleet, &Vec::from_iter(reach))
         .iter()
         .any(|(_, boundary)| {
             (boundary.critical && !failing.is_within(boundary))
@@ -136,16 +132,23 @@ pub fn boundary_against(fleet: &Fleet, count: &Count) -> Option<String> {
         lost: BTreeSet::new(),
     });
     let (remedy, reach) = (action.remedy()?, of_counts(action.counts()));
-    let mut covering = (fleet.boundaries.iter())
-        .filter(|(_, boundary)| reach.iter().any(|part| part.is_within(boundary)));
-    covering.find_map(|(name, boundary)| {
-        let breach = forbids(boundary, remedy).or_else(|| caps::breach(boundary, &action))?;
+    first_breach(&covering(fleet, &reach), remedy, &action)
+}
+
+/// The first boundary that forbids an action or caps it, and why.
+fn first_breach(
+    covering: &[(&String, &Boundary)],
+    remedy: Remedy,
+    action: &Action,
+) -> Option<String> {
+    covering.iter().find_map(|(name, boundary)| {
+        let breach = forbids(boundary, remedy).or_else(|| caps::breach(boundary, action))?;
         Some(format!("boundary {name} {breach}"))
     })
 }
 
-fn covering<'a>(case: &Case<'a>, reach: &[Reach<'_>]) -> Vec<(&'a String, &'a Boundary)> {
-    let all = case.fleet.boundaries.iter();
+fn covering<'a>(fleet: &'a Fleet, reach: &[Reach<'_>]) -> Vec<(&'a String, &'a Boundary)> {
+    let all = fleet.boundaries.iter();
     all.filter(|(_, boundary)| reach.iter().any(|part| part.is_within(boundary)))
         .collect()
 }
