@@ -100,7 +100,8 @@ impl Tail {
 
     /// As shares; none while nothing was seen.
     pub(super) fn shape(&self, samples: u32) -> Option<TailShape> {
-        let share = |bin: &f32| to_f32(f64::from(*bin) / self.total);
+        // Through rounding, the only bin of a constant metric may exceed the total.
+        let share = |bin: &f32| to_f32((f64::from(*bin) / self.total).min(1.0));
         (self.total > 0.0).then(|| TailShape {
             samples,
             shares: self.bins.iter().map(share).collect(),
@@ -164,4 +165,19 @@ impl Tail {
 fn place(size: f64) -> f64 {
     let octave = libm::log2(size.max(f64::MIN_POSITIVE)) - OCTAVE_MIN;
     (octave * BINS_PER_OCTAVE).clamp(0.0, BINS as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_share_of_a_constant_score_exceeds_one() {
+        let (mut tail, decay) = (Tail::default(), Decay::default());
+        for samples in 1..5000 {
+            tail.learn(0.0, 1.0, &decay);
+            let shape = tail.shape(samples).unwrap();
+            assert!(shape.shares.iter().all(|share| *share <= 1.0), "{samples}");
+        }
+    }
 }
