@@ -124,14 +124,15 @@ fn with_edits(edits: &[Edit], part: &Part<'_>, plan: &Plan) -> Option<Vec<Edit>>
     Some(edits)
 }
 
-/// For each guard, the result of the application that it holds back most.
+/// For each guard, the result of the application that it holds back most. A boundary that only caps the replicas counts too.
 fn strictest(plans: &[&Plan]) -> Vec<GuardResult> {
+    let strictness = |result: &GuardResult| (result.answer, result.message != guards::NO_BOUNDARY);
     let mut by_guard: BTreeMap<_, GuardResult> = BTreeMap::new();
     for plan in plans {
         for result in &plan.guards {
             if by_guard
                 .get(&result.guard)
-                .is_none_or(|known| known.answer < result.answer)
+                .is_none_or(|known| strictness(known) < strictness(result))
             {
                 let mut result = result.clone();
                 if plans.len() > 1 && !guards::passes(&result) {

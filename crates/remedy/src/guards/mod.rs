@@ -16,7 +16,7 @@ mod shared;
 mod veto;
 
 pub(crate) use approval::{has_rights, is_approved, needs_person};
-pub(crate) use boundaries::{also_changed, is_protected, within_caps};
+pub(crate) use boundaries::{NO_BOUNDARY, also_changed, is_protected, within_caps};
 pub use boundaries::{boundaries_around, boundary_against};
 pub use dangerous::dangers;
 pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};

@@ -28,21 +28,25 @@ pub(crate) fn write(case: &Case<'_>, plan: &Plan) -> String {
     let (workloads, mut body) = (workloads(rescale), String::new());
     let descriptions = if rescale.is_raise() {
         let after = case.application.policy.scaling.back_after;
+        let [is, its, has] = match rescale.lost.len() {
+            1 => ["is", "its", "has"],
+            _ => ["are", "their", "have"],
+        };
         paragraph(
             &mut body,
             &format!(
-                "regraft cannot reach {lost}, and expects its users in {remaining}. The new counts cover the usual load of the next hour."
+                "regraft cannot reach {lost}, and expects {its} users in {remaining}. The new counts cover the usual load of the next hour."
             ),
         );
         list(&mut body, "This commit scales:", &lines(case, rescale));
         paragraph(
             &mut body,
             &format!(
-                "regraft scales back {after} after {lost} has returned, or if the load has not come for that long. It moves no traffic."
+                "regraft scales back {after} after {lost} {has} returned, or if the load has not come for that long. It moves no traffic."
             ),
         );
         vec![
-            format!("scale up {workloads}, because {lost} is lost"),
+            format!("scale up {workloads}, because {lost} {is} lost"),
             format!("scale up {workloads}"),
         ]
     } else {

@@ -6,7 +6,7 @@ use crate::splice::assemble;
 use crate::{Decision, Part, join};
 use regraft_model::boundary::Boundary;
 use regraft_model::plan::Delivery;
-use regraft_model::{Mode, Plan, SignalClass, SourceTree, facts};
+use regraft_model::{Guard, Mode, Plan, SignalClass, SourceTree, facts};
 use std::collections::BTreeSet;
 
 const FILE: &str = ".regraft/shop.yaml";
@@ -52,6 +52,21 @@ fn loss(text: &str, application: &str) -> Scenario {
         scenario.statuses.insert(status.key.clone(), status);
     }
     scenario
+}
+
+/// The one plan for these applications.
+fn joined(scenarios: &[Scenario]) -> Plan {
+    let parts = scenarios.iter().map(|scenario| Part {
+        application: &scenario.application.name,
+        decision: scenario.decide(),
+        files: &scenario.history.tip,
+        definition: scenario.definition.as_ref(),
+    });
+    let parts = Vec::from_iter(parts);
+    let Decision::Act(plan) = scenarios[0].with(|case| join(case, &parts)) else {
+        panic!("no plan");
+    };
+    *plan
 }
 
 /// The floors of `web` that the edited file gives, as `application@cluster=count`.
@@ -108,16 +123,7 @@ fn one_plan_scales_a_hundred_applications_of_one_file() {
         .map(|name| BLOCK.replace("name: storefront", &format!("name: {name}")));
     let text = Vec::from_iter(documents).join("---\n");
     let scenarios = Vec::from_iter(names.iter().map(|name| loss(&text, name)));
-    let parts = scenarios.iter().map(|scenario| Part {
-        application: &scenario.application.name,
-        decision: scenario.decide(),
-        files: &scenario.history.tip,
-        definition: scenario.definition.as_ref(),
-    });
-    let parts = Vec::from_iter(parts);
-    let Decision::Act(plan) = scenarios[0].with(|case| join(case, &parts)) else {
-        panic!("no plan");
-    };
+    let plan = joined(&scenarios);
     assert_eq!(plan.delivery, Delivery::Push);
     assert_eq!(floors_after(&scenarios[0], &plan).len(), 200);
 }
@@ -197,6 +203,30 @@ fn modes_boundaries_and_the_kill_switch_apply() {
             &|scenario| scenario.suspended = Some("a person has suspended all repairs".to_owned())
         ),
         None
+    );
+}
+
+#[test]
+fn a_joined_plan_names_the_boundary_that_caps_one_of_its_applications() {
+    let text = format!(
+        "{BLOCK}---\n{}",
+        BLOCK.replace("name: storefront", "name: cart")
+    );
+    let boundary = Boundary {
+        applications: ["storefront".into()].into(),
+        max_replicas: Some(4),
+        ..Boundary::default()
+    };
+    let scenarios = ["cart", "storefront"].map(|name| {
+        let mut scenario = loss(&text, name);
+        scenario.fleet.boundaries = [("small".to_owned(), boundary.clone())].into();
+        scenario
+    });
+    let plan = joined(&scenarios);
+    let result = plan.guards.iter().find(|it| it.guard == Guard::Boundaries);
+    assert_eq!(
+        result.unwrap().message,
+        "boundary small allows it, up to 4 (maxReplicas)"
     );
 }
 

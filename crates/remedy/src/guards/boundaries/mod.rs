@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const DAY: Seconds = Seconds(24 * 3600);
 /// Most boundaries that a message names.
 const MAX_NAMED: usize = 5;
+/// The guard's message about a repair that lies outside every boundary.
+pub(crate) const NO_BOUNDARY: &str = "no boundary applies to the repair";
 
 /// The guard; silent in a repository without boundaries.
 pub(crate) fn boundaries(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Option<GuardResult> {
@@ -57,7 +59,7 @@ pub(crate) fn boundaries(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Op
         }
     });
     let message = if covering.is_empty() {
-        "no boundary applies to the repair".to_owned()
+        NO_BOUNDARY.to_owned()
     } else {
         allowances.collect::<Vec<_>>().join("; ")
     };
