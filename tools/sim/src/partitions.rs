@@ -1,5 +1,6 @@
 //! Worlds in which no member reaches one of three clusters for a while, although it may still serve its users. They have the
-//! default Policy with `failover`. Meanwhile a member may crash, a release may fail, and a person may scale a workload.
+//! default Policy with `failover`. Meanwhile a member may crash, a release may fail, a person may scale a workload, and a client
+//! may hold a lock.
 
 use crate::content::{Content, Flavour, Policy, Strategy, Workload};
 use crate::faults::Fault;
@@ -10,7 +11,10 @@ use crate::world::{EPOCH_MS, MEMBERS, Occurrence, World};
 use crate::{Options, Troubles};
 use regraft_engine::Event;
 use regraft_model::config::Mode;
-use regraft_model::{Incident, Object, ObjectKey, Revision, TargetKey};
+use regraft_model::{
+    Incident, LockScope, Object, ObjectKey, Revision, StepReason, TargetKey, Timestamp,
+};
+use regraft_state::operation::{Acquire, CloseSession, Request};
 use regraft_state::view;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,6 +23,7 @@ const NEVER_FEWER: &str = "replicas: no cluster runs fewer than a person has ask
 const IN_TIME: &str =
     "failover: one commit scales all workloads within 90 s of a loss, and none follows a blip";
 const RETURN: &str = "failback: replicas stay while the users of a lost cluster need them, and then return to a person's number";
+const PAGED: &str = "lock: a failover waits quietly behind a client's lock, and pages";
 
 /// Sets its draws apart from those of the world.
 const SALT: u64 = 0x7061_7274_6974_696f;
@@ -38,6 +43,10 @@ const BLIP_MS: i64 = 20_000;
 const APPLIED_WITHIN_MS: i64 = 90_000;
 /// The default of `scaleBackAfter`, and the time for a commit.
 const RETURNED_WITHIN_MS: i64 = 1_800_000 + 600_000;
+/// A client holds its lock for this long.
+const LOCKED_MS: i64 = 130_000;
+/// Most plans that an incident may drop meanwhile.
+const MAX_REPLANS: usize = 10;
 /// The baselines are shared by then.
 const READY_WITHIN_MS: i64 = 1_800_000;
 
@@ -52,6 +61,8 @@ pub(crate) struct Partition {
     release_after_ms: Option<i64>,
     /// When a person scales a workload, and to how many replicas.
     by_hand: Option<(i64, i64)>,
+    /// Whether a client locks an application from the start.
+    is_locked: bool,
     /// The world's times of the partition, once it has begun.
     span: Option<Range<i64>>,
     /// The world's time of the person's commit.
@@ -95,6 +106,7 @@ impl Partition {
             by_hand: rng
                 .chance(40)
                 .then(|| (rng.range(0, lasts_ms), [1, 3, 7][rng.below(3)])),
+            is_locked: lasts_ms > 2 * LOCKED_MS && rng.chance(15),
             span: None,
             scaled_at: None,
         })
@@ -119,6 +131,7 @@ impl World {
         {
             Some(span) => {
                 self.play_partition(&span);
+                self.end_lock(&span);
                 self.check_replicas(&span);
                 self.check_failover(&span);
                 if self.now >= span.end + COMMITTED_WITHIN_MS && self.has_returned() {
@@ -221,8 +234,17 @@ impl World {
             lasts_ms: for_ms,
             crash_after_ms,
             release_after_ms,
+            is_locked,
             ..
         } = *partition;
+        if is_locked {
+            let lock = Acquire {
+                scope: LockScope::Application(SCALED.into()).to_string(),
+                permits: 1,
+                ..Acquire::default()
+            };
+            self.request_as_client(1, Request::Acquire(lock));
+        }
         for member in 0..MEMBERS {
             self.after(
                 0,
@@ -270,6 +292,26 @@ impl World {
                 self.change("Scale by hand", [(path, Some(blob))]);
             }
         }
+    }
+
+    /// Ends the client's lock when its time is over. The failover must have paged by then.
+    fn end_lock(&mut self, span: &Range<i64>) {
+        let is_locked = self.partition.as_ref().is_some_and(|it| it.is_locked);
+        if !is_locked || !(0..FOLLOW_MS).contains(&(self.now - span.start - LOCKED_MS)) {
+            return;
+        }
+        let has_waited = |incident: &Incident| {
+            let replans = incident.steps.iter();
+            let replans = replans.filter(|step| step.is(StepReason::Replanned));
+            incident.class.is_failover()
+                && incident.has_paged_since(Timestamp::default())
+                && replans.count() <= MAX_REPLANS
+        };
+        if !self.raft.view.incidents.values().any(has_waited) {
+            self.fail_promise(None, PAGED, "no failover has".to_owned());
+        }
+        *self.checks.tally.partitions.entry("locks").or_default() += 1;
+        self.request_as_client(2, Request::CloseSession(CloseSession { session: 1 }));
     }
 
     /// The replicas of each workload, by the number of its cluster and its name.
@@ -340,9 +382,15 @@ impl World {
             usize::from(partition.scaled_at.is_some())
                 + usize::from(partition.crash_after_ms >= Some(BLIP_MS))
         });
+        let is_locked = self.partition.as_ref().is_some_and(|it| it.is_locked);
+        let due_after_ms = match is_locked {
+            true => LOCKED_MS + BLIP_MS,
+            false => COMMITTED_WITHIN_MS,
+        };
         let allowed = match span.end - span.start {
             ..BLIP_MS => 0..=0,
-            COMMITTED_WITHIN_MS.. if self.now >= span.start + COMMITTED_WITHIN_MS => 1..=1 + late,
+            _ if is_locked && self.now < span.start + LOCKED_MS => 0..=0,
+            COMMITTED_WITHIN_MS.. if self.now >= span.start + due_after_ms => 1..=1 + late,
             _ => 0..=1 + late,
         };
         if !allowed.contains(&commits) {

@@ -115,6 +115,13 @@ fn replicas_rise_in_a_partition_and_return_to_a_persons_number() {
     }
 }
 
+/// In this world, a person lowers the replicas seconds before the failover. If a change moves the worlds, choose another seed.
+#[test]
+fn replicas_return_to_a_number_that_has_never_carried_the_usual_load() {
+    let reached = check_from(68, Troubles::Partitions, 1).partitions;
+    assert_eq!(reached["failbacks after a return"], 1, "{reached:?}");
+}
+
 /// The first twenty seeds have every kind, failing and hanging, on the leader and on a follower.
 #[test]
 fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time() {

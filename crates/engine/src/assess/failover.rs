@@ -5,7 +5,8 @@
 
 use crate::baselines::own;
 use crate::metrics::{DesiredReplicas, MinReplicas, min_replicas, workloads};
-use crate::{Effect, Feature, MemberState, Outbox, Target};
+use crate::preconditions::suspended;
+use crate::{Effect, Feature, Outbox, Target};
 use regraft_model::config::Failover;
 use regraft_model::figures::figure;
 use regraft_model::finding::{SyncState, TargetStatus};
@@ -29,6 +30,8 @@ const AHEAD: Seconds = Seconds(3600);
 const RECALL_AGAIN: Seconds = Seconds(60);
 /// The pods that stay may get this multiple of their peak load.
 const LOAD_TOLERANCE: f64 = 1.05;
+/// For this long after a failover, the shared baselines have not learned the load that moved.
+const STILL_UNLEARNED: Seconds = Seconds(600);
 
 /// The baselines of a target's workloads from before a loss. Later ones would have learned the load that moved.
 #[derive(Debug, Default)]
@@ -36,6 +39,7 @@ pub(crate) struct SharedLoads(BTreeMap<ObjectKey, Recalled>);
 
 #[derive(Debug, Default)]
 struct Recalled {
+    first_at: Option<Timestamp>,
     again_at: Timestamp,
     summaries: BTreeMap<ClusterName, Summary>,
 }
@@ -58,6 +62,8 @@ struct Workload<'a> {
     minimum: MinReplicas,
     peers: Peers,
     shared: &'a BTreeMap<ClusterName, Summary>,
+    /// When it first asked for those.
+    recalled_at: Timestamp,
 }
 
 impl SharedLoads {
@@ -98,7 +104,7 @@ impl SharedLoads {
         let of_workload = |key: &ObjectKey| {
             let minimum = min_replicas(target, &git, observed, autoscalers.get(key), key)?;
             let peers = failover
-                .map(|failover| Peers::of(target.state, failover, &lost, key))
+                .map(|failover| Peers::of(target, failover, &lost, key))
                 .unwrap_or_default();
             if peers.lost.is_empty()
                 && !is_raised(target, &git, minimum.autoscaler.as_ref().unwrap_or(key))
@@ -119,6 +125,7 @@ impl SharedLoads {
                 key,
                 minimum,
                 peers,
+                recalled_at: *recalled.first_at.get_or_insert(target.now),
                 shared: &recalled.summaries,
             };
             let notice = workload.need().or_else(|| workload.end(&git));
@@ -132,12 +139,12 @@ impl SharedLoads {
 impl Peers {
     /// The same workload counts in every application whose Policy lets its users move from that cluster.
     fn of(
-        state: &MemberState,
+        target: Target<'_>,
         failover: &Failover,
         lost: &BTreeMap<&ClusterName, Timestamp>,
         workload: &ObjectKey,
     ) -> Self {
-        let (mut peers, workload) = (Self::default(), workload.to_string());
+        let (mut peers, state, workload) = (Self::default(), target.state, workload.to_string());
         let moves_users = |status: &&TargetStatus| {
             let theirs = || {
                 state
@@ -153,8 +160,12 @@ impl Peers {
         };
         for status in state.statuses.values().filter(moves_users) {
             let cluster = &status.key.cluster;
-            // People suspend a dead cluster to let rollouts go on.
-            let is_suspended = status.sync.state == SyncState::Suspended;
+            // People suspend a dead cluster to let rollouts go on. Its status would show a resumption only later.
+            let key = &status.key;
+            let is_suspended = state
+                .application(&key.application)
+                .and_then(|application| suspended(Target { key, ..target }, application))
+                .is_some();
             peers.applications.insert(status.key.application.clone());
             if let Some(since) = lost.get(cluster) {
                 peers.lost.insert(cluster.clone(), *since);
@@ -224,7 +235,8 @@ impl Workload<'_> {
             .chain(monitor.and_then(|monitor| monitor.carried(key)))
             .reduce(f64::max);
         let is_needed = requests.zip(per_pod).is_some_and(|(requests, per_pod)| {
-            requests > LOAD_TOLERANCE * per_pod * f64::from(most)
+            let carried = (per_pod * f64::from(most)).max(self.load_before().unwrap_or(0.0));
+            requests > LOAD_TOLERANCE * carried
         });
         if is_needed
             || monitor.is_some_and(|monitor| monitor.has_lost(key, target.now, target.patience()))
@@ -247,6 +259,14 @@ impl Workload<'_> {
             counted(left as usize, "pod")
         );
         Some(self.signal(SignalClass::FailoverOver, target.now, left, evidence))
+    }
+
+    /// The cluster's usual load when the failover began. A person chose the earlier count for that load, so it needs no more pods.
+    fn load_before(&self) -> Option<f64> {
+        let own = failovers(self.target).filter(|(_, count)| count.scale.workload == *self.key);
+        let began = own.map(|(at, _)| at).max()?;
+        let usual = self.shared.get(&self.target.key.cluster)?;
+        (self.recalled_at <= began.plus(STILL_UNLEARNED)).then(|| usual.usual_requests(began))?
     }
 
     fn loss<'l>(&'l self, lost: &'l BTreeSet<ClusterName>) -> Loss<'l> {

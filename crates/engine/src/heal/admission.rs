@@ -14,7 +14,7 @@ use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a passed dry run stays valid. Admission policies may change while a plan waits for approval or a rate limit.
-const RECENT_MS: i64 = 30_000;
+pub(super) const RECENT_MS: i64 = 30_000;
 /// An unanswered dry run is retried after this. The edge times out sooner.
 const TIMEOUT_MS: i64 = 30_000;
 /// Most answers kept for an incident: a few rules for each of its workloads.

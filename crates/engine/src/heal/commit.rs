@@ -4,6 +4,7 @@
 //! the tracked branch, all members together try only a few times. The incident records the refusal, and the repair becomes a
 //! proposal.
 
+use super::admission::RECENT_MS;
 use super::advance::advance;
 use super::decide::frozen;
 use super::propose::branch_for;
@@ -68,8 +69,15 @@ impl Remediation {
             ));
         }
         if let Some(refusal) = self.take_refusal() {
-            let message = format!("the lock is not free: {}", refusal.message);
-            return Some(replan(message));
+            // Any other planned repair would use up a turn of `maxConcurrentRepairs` while it waits.
+            let keeps_plan = incident.class.is_failover()
+                && step.now.millis_since(incident.phase_since) < RECENT_MS;
+            if !keeps_plan {
+                return Some(replan(format!("the lock is not free: {}", refusal.message)));
+            }
+            if let Some(wait) = step.report(step.wait_for("its lock", refusal.message), vec![]) {
+                return Some(wait);
+            }
         }
         if let Some(reason) = step.abort_reason() {
             return Some(replan(reason));

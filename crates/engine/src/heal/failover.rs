@@ -233,6 +233,11 @@ impl Remediation {
     /// The decision about one application, and its files; none while it waits for an answer.
     fn decide_part(&mut self, step: &mut Step<'_>) -> Option<(Decision, History)> {
         let head = step.head()?;
+        // After each commit, targets are unseen for a moment. Their need remains.
+        let is_seen = |cluster| step.status_in(cluster).is_some_and(TargetStatus::is_seen);
+        if !step.incident.signals.keys().any(is_seen) {
+            return None;
+        }
         let history = step
             .history_without_git()
             .or_else(|| self.history_since(step, head))?;

@@ -275,10 +275,21 @@ impl World {
         let key = |cluster: &ClusterName| TargetKey::new(&plan.application, cluster);
         // A notice is about its own cluster, and needs no revision to go back to.
         let is_notice = incident.class.signal().is_some_and(|it| !it.is_measured());
-        let unseen: Vec<_> = clusters
+        let own = clusters
             .iter()
-            .filter(|it| !is_notice || incident.signals.contains_key(it))
-            .map(key)
+            .filter(|it| !is_notice || incident.signals.contains_key(it));
+        // A failover rests on the targets that it scales, and not on the one that opened its incident.
+        let scaled = plan
+            .action
+            .counts()
+            .iter()
+            .map(|count| count.target.clone());
+        let basis = match incident.class.is_failover() {
+            true => Vec::from_iter(scaled),
+            false => Vec::from_iter(own.map(key)),
+        };
+        let unseen: Vec<_> = basis
+            .into_iter()
             .filter(|target| {
                 self.checks
                     .unseen

@@ -81,25 +81,39 @@ impl World {
             Request::OpenSession(OpenSession { ttl_ms }),
             Request::RaiseFormat(RaiseFormat { format }),
         ] {
-            let operation = Operation {
+            self.append_operation(Operation {
                 request: Some(request),
                 ..Operation::default()
-            };
-            let bytes = Stamped {
-                stamped_ms: self.now,
-                command: Envelope::of_operation("user/ada", operation).encode_to_vec(),
-            }
-            .encode_to_vec();
-            let founded = apply(&self.raft.store, self.raft.last() + 1, &bytes);
-            let followed = founded.map(|applied| {
-                self.raft.store.write(applied.batch.clone());
-                let followed = self.raft.view.apply(&applied.batch.writes);
-                self.raft.log.push(Entry { bytes, applied });
-                followed
             });
-            if !matches!(followed, Ok(Ok(()))) {
-                self.fail(None, format!("the state cannot be founded: {followed:?}"));
-            }
+        }
+    }
+
+    /// A request of the client whose session is the first entry. Members get it with the next entry.
+    pub(crate) fn request_as_client(&mut self, sequence: u64, request: Request) {
+        self.note(format!("a client sends its request {sequence}"));
+        self.append_operation(Operation {
+            session: 1,
+            slot: 0,
+            sequence,
+            request: Some(request),
+        });
+    }
+
+    fn append_operation(&mut self, operation: Operation) {
+        let bytes = Stamped {
+            stamped_ms: self.now,
+            command: Envelope::of_operation("user/ada", operation).encode_to_vec(),
+        }
+        .encode_to_vec();
+        let applied = apply(&self.raft.store, self.raft.last() + 1, &bytes);
+        let followed = applied.map(|applied| {
+            self.raft.store.write(applied.batch.clone());
+            let followed = self.raft.view.apply(&applied.batch.writes);
+            self.raft.log.push(Entry { bytes, applied });
+            followed
+        });
+        if !matches!(followed, Ok(Ok(()))) {
+            self.fail(None, format!("an operation fails: {followed:?}"));
         }
     }
 

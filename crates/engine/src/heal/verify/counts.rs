@@ -18,7 +18,9 @@ impl Verifier<'_> {
             return RepairResult::TooEarly(None);
         }
         let counts = plan.action.counts().iter();
-        let standing = counts.filter(|count| at_head.state_of(count) != Some(CountState::Other));
+        // A count that is back without a veto was taken back by a later incident.
+        let standing = counts
+            .filter(|count| matches!(at_head.state_of(count), None | Some(CountState::Changed)));
         let standing = Vec::from_iter(standing);
         if standing.is_empty() {
             return RepairResult::Lifted(format!(
