@@ -220,6 +220,7 @@ fn a_joined_plan_names_the_boundary_that_caps_one_of_its_applications() {
     let scenarios = ["cart", "storefront"].map(|name| {
         let mut scenario = loss(&text, name);
         scenario.fleet.boundaries = [("small".to_owned(), boundary.clone())].into();
+        scenario.knows_troubles = true;
         scenario
     });
     let plan = joined(&scenarios);
