@@ -114,7 +114,7 @@ fn the_leaders_region_dies_while_a_release_fails() {
             loss.seconds()
         );
         let incidents = wait_for(&fleet, "both repairs end", "incidents", |incidents| {
-            list(incidents).count() >= 2
+            list(incidents).any(|incident| incident["class"] != "Failover")
                 && list(incidents).all(|incident| incident["phase"] == "Ended")
         });
         println!("{}", repository.show(&failover).unwrap());
