@@ -18,15 +18,16 @@ use crate::{costs, leftovers, run, say};
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 pub(super) const WAITING_MIN: usize = 3;
 /// Each of these has many plays at once, and needs a core for its deployer or its members. They run one after the other.
-const CROWDED: [&str; 7] = [
+const CROWDED: [&str; 6] = [
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
     "node/alongside::delivery::a_revert",
     "node/alongside::flux",
     "node/people::browser",
-    "node/scenarios::lost_cluster::regions",
     "node/scenarios::sick",
 ];
+/// Three control planes, three members and three Prometheus servers need both cores, so no other waiting job runs beside it.
+const ALONE: &str = "node/scenarios::lost_cluster::regions";
 /// The time limit of a test that waits for servers.
 const WAITING_LIMIT: Duration = Duration::from_secs(20 * 60);
 /// The time limit of a test that computes. It gets a processor only while no other test wants one.
@@ -120,6 +121,9 @@ impl Runner {
         let (computing, waiting): (Vec<_>, Vec<_>) = tasks
             .into_iter()
             .partition(|task| task.load == Load::Computes);
+        let (alone, waiting): (Vec<_>, Vec<_>) = waiting
+            .into_iter()
+            .partition(|task| task.name.starts_with(ALONE));
         let (crowded, waiting): (Vec<_>, Vec<_>) = waiting
             .into_iter()
             .partition(|task| CROWDED.iter().any(|name| task.name.starts_with(name)));
@@ -133,11 +137,14 @@ impl Runner {
             for _ in 0..cores {
                 scope.spawn(|| drain(&computing));
             }
-            for _ in 1..cores.max(WAITING_MIN) {
-                scope.spawn(|| drain(&waiting));
-            }
-            drain(&crowded);
-            drain(&waiting);
+            std::thread::scope(|scope| {
+                for _ in 1..cores.max(WAITING_MIN) {
+                    scope.spawn(|| drain(&waiting));
+                }
+                drain(&crowded);
+                drain(&waiting);
+            });
+            alone.into_iter().for_each(|task| self.one(task));
         });
     }
 
