@@ -59,8 +59,13 @@ impl Remediation {
         }
         let is_urgent = match incident.class.signal() {
             None => pager.is_confirmed(),
-            // The users of a lost cluster are coming.
-            Some(class) => class == SignalClass::Failover && !incident.waits_for.is_empty(),
+            // The users of a lost cluster are coming. An approval ends the wait that the incident still shows.
+            Some(class) => {
+                let approval = incident.approval.as_ref();
+                class == SignalClass::Failover
+                    && !incident.waits_for.is_empty()
+                    && approval.is_none_or(|approval| now >= approval.at.plus(MAX_IDLE))
+            }
         };
         let is_idle = incident.phase != Phase::Committed && is_urgent;
         // An outage opens its incident before it is confirmed.
