@@ -79,10 +79,6 @@ fn the_page_for_slow_answers_names_the_disk_and_the_network() {
     }
 
     failed_s.set(now_s()).unwrap();
-    // A page does not wait for these rates, and samples of single pods can confirm slow answers before they rise.
-    for (name, harmful) in [("diskPressure", 0.1), ("nodeLostPackets", 1.0)] {
-        shop.wait_for_metric(name, |metric| metric["value"].as_f64() > Some(harmful));
-    }
     shop.kubectl("annotate pods --all testbed.regraft.dev/capacity=5");
     let paged = shop.incident("Slow", |it| it["phase"] == "Ended");
     assert_eq!(paged["outcome"]["kind"], "Escalated", "{paged:#}");

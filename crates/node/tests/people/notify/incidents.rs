@@ -155,7 +155,11 @@ impl Stage {
             .unwrap();
         self.person.publish("payments: tell <!channel>").unwrap();
         for path in ["/hook", "/pager", "/chat", "/second"] {
-            wait_letter(&self.inbox, path, &["proposes to roll back payments"]);
+            wait_letter(
+                &self.inbox,
+                path,
+                &["proposes to roll back payments", "by alice"],
+            );
         }
         let leader = self.fleet.leader().unwrap();
         self.wait_metrics(
@@ -239,10 +243,6 @@ impl Stage {
             ("/hook", "dev.regraft.incident.ended"),
         ] {
             wait_letter(&self.inbox, path, &[end]);
-        }
-        // A single message goes out without the author if Git is slow at that moment.
-        for path in ["/hook", "/chat"] {
-            wait_letter(&self.inbox, path, &["payments", "by alice"]);
         }
         self.wait_alerts(&[]);
     }
