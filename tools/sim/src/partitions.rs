@@ -308,7 +308,8 @@ impl World {
                 && replans.count() <= MAX_REPLANS
         };
         if !self.raft.view.incidents.values().any(has_waited) {
-            self.fail_promise(None, PAGED, "no failover has".to_owned());
+            let message = "the failover has not paged, or has planned too often";
+            self.fail_promise(None, PAGED, message.to_owned());
         }
         *self.checks.tally.partitions.entry("locks").or_default() += 1;
         self.request_as_client(2, Request::CloseSession(CloseSession { session: 1 }));

@@ -122,6 +122,13 @@ fn replicas_return_to_a_number_that_has_never_carried_the_usual_load() {
     assert_eq!(reached["failbacks after a return"], 1, "{reached:?}");
 }
 
+/// In this world, the failover's executor also crashes while it waits. If a change moves the worlds, choose another seed.
+#[test]
+fn a_failover_pages_behind_a_clients_lock_and_commits_after_it() {
+    let reached = check_from(51, Troubles::Partitions, 1).partitions;
+    assert_eq!(reached["locks"], 1, "{reached:?}");
+}
+
 /// The first twenty seeds have every kind, failing and hanging, on the leader and on a follower.
 #[test]
 fn a_sick_member_of_each_kind_loses_its_work_and_the_release_is_reverted_in_time() {
