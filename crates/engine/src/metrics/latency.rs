@@ -143,17 +143,17 @@ fn neighbour(context: &WorkloadContext<'_>, split: &PodsByLatency<'_>) -> Option
 }
 
 /// Rates still show a spike for [`SCRAPES`] intervals after its end. Samples of single pods do not, and save that time.
+/// They never overtake the third slow reading, because the clues to the cause come from its rates.
 fn is_confirmed(context: &WorkloadContext<'_>, slow: &Slowness, split: &PodsByLatency<'_>) -> bool {
     let (confirm_for, interval) = (context.policy().confirm_for, context.interval);
-    let close = context
-        .strain
-        .close
-        .filter(|_| !split.slow.is_empty() && split.slow.len() >= split.fast.len());
-    close.is_some_and(|close| close.at >= slow.since.plus(confirm_for.max(Seconds(2 * interval.0))))
-        || slow.at
-            >= slow
-                .since
-                .plus(Seconds(confirm_for.0 + SCRAPES * interval.0))
+    let after = |seconds| slow.since.plus(Seconds(seconds));
+    let pods_agree = context.strain.close.is_some_and(|close| {
+        let most_are_slow = !split.slow.is_empty() && split.slow.len() >= split.fast.len();
+        most_are_slow && close.at >= after(confirm_for.0.max(2 * interval.0))
+    });
+    // Half an interval allows for readings that are not evenly spaced.
+    let has_third_reading = slow.at > after(3 * interval.0 / 2);
+    (pods_agree && has_third_reading) || slow.at >= after(confirm_for.0 + SCRAPES * interval.0)
 }
 
 fn load_clues(slow: &Slowness) -> Vec<Clue> {

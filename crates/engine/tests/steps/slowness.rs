@@ -101,6 +101,18 @@ fn without_a_close_look_slowness_has_to_outlast_the_window_of_rates() {
 }
 
 #[test]
+fn samples_of_single_pods_wait_for_a_reading_that_is_late() {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(2, crowded);
+    shop.interval_ms = 2 * MINUTE_MS;
+    shop.play(1, crowded);
+    assert_eq!(shop.stories(), NOTHING);
+    shop.interval_ms = MINUTE_MS;
+    shop.play(1, crowded);
+    assert_eq!(shop.subjects(), [SCALED]);
+}
+
+#[test]
 fn a_spike_that_only_rates_still_show_is_nothing() {
     let mut shop = learned(MANIFEST, "");
     shop.play(12, |now| {
