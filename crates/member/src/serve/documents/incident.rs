@@ -10,8 +10,10 @@ use std::time::Duration;
 /// Most suspects that are read; a story names the others by their ids.
 const SUSPECTS_MAX: usize = 10;
 
-/// Time for Git while somebody waits for a message or a page. A slow remote must not hold them up.
+/// Time for Git where the next request or refresh can add what is missing. A slow remote must not hold people up.
 pub(in crate::serve) const GIT_BOUND: Duration = Duration::from_millis(700);
+/// Time for Git before a message. It is sent once, so what Git gives later is lost.
+pub(in crate::serve) const GIT_BOUND_ONCE: Duration = Duration::from_secs(3);
 
 /// Reads the plan's diff, its suspects and its pull request. What Git does not give within `bound` stays empty.
 pub(in crate::serve) async fn explained(

@@ -3,7 +3,7 @@
 mod incident;
 mod members;
 
-pub(super) use incident::{GIT_BOUND, explained, pull_request};
+pub(super) use incident::{GIT_BOUND, GIT_BOUND_ONCE, explained, pull_request};
 pub(super) use members::{Asked, members};
 
 use super::git::Asks;

@@ -228,7 +228,7 @@ impl Lane {
         let mut document = match self.is_refresh(due) {
             // A refresh has the words of its first message, and does not ask Git.
             true => document,
-            false => documents::explained(member, document, documents::GIT_BOUND).await,
+            false => documents::explained(member, document, documents::GIT_BOUND_ONCE).await,
         };
         // A route may send the message to a team that sees only this application.
         let incident = &mut document.incident;
