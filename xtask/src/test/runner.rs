@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -18,19 +19,20 @@ use crate::{costs, leftovers, run, say};
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 pub(super) const WAITING_MIN: usize = 3;
 /// Each of these has many plays at once, and needs a core for its deployer or its members. They run one after the other.
-const CROWDED: [&str; 6] = [
+const CROWDED: [&str; 7] = [
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
     "node/alongside::delivery::a_revert",
     "node/alongside::flux",
     "node/people::browser",
     "node/scenarios::sick",
+    "trial/bench",
 ];
 /// Three control planes, three members and three Prometheus servers need both cores, so no other waiting job runs beside it.
 const ALONE: &str = "node/scenarios::lost_cluster::regions";
 /// The time limit of a test that waits for servers.
 const WAITING_LIMIT: Duration = Duration::from_secs(20 * 60);
-/// The time limit of a test that computes. It gets a processor only while no other test wants one.
+/// The time limit of a test that computes. It starts when the waiting tests have ended, because they take the processors first.
 const COMPUTING_LIMIT: Duration = Duration::from_secs(60 * 60);
 /// Gives property tests the same cases in each run. Set it to try others.
 const SEED: &str = "PROPTEST_RNG_SEED";
@@ -129,9 +131,11 @@ impl Runner {
             .partition(|task| CROWDED.iter().any(|name| task.name.starts_with(name)));
         let [crowded, waiting, computing] =
             [crowded, waiting, computing].map(|tasks| Mutex::new(tasks.into_iter()));
+        let has_waiting = AtomicBool::new(true);
+        let one = |task| self.one(task, &has_waiting);
         let drain = |queue: &Mutex<std::vec::IntoIter<Task>>| {
             let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-            std::iter::from_fn(next).for_each(|task| self.one(task));
+            std::iter::from_fn(next).for_each(one);
         };
         std::thread::scope(|scope| {
             for _ in 0..cores {
@@ -144,11 +148,12 @@ impl Runner {
                 drain(&crowded);
                 drain(&waiting);
             });
-            alone.into_iter().for_each(|task| self.one(task));
+            alone.into_iter().for_each(one);
+            has_waiting.store(false, Ordering::Relaxed);
         });
     }
 
-    fn one(&self, mut task: Task) {
+    fn one(&self, mut task: Task, has_waiting: &AtomicBool) {
         let limit = self.time_limit.unwrap_or(match task.load {
             Load::Computes => COMPUTING_LIMIT,
             Load::Waits => WAITING_LIMIT,
@@ -156,10 +161,11 @@ impl Runner {
         if task.load == Load::Computes {
             task.command = run::at_low_priority(&task.command);
         }
+        let is_starved = || task.load == Load::Computes && has_waiting.load(Ordering::Relaxed);
         let (process, thread) = (std::process::id(), std::thread::current().id());
         let log = std::env::temp_dir().join(format!("regraft-output-{process}-{thread:?}"));
         let ((output, ended), cost) = costs::measured(&task.name, || {
-            time_limit::run(&mut task.command, &task.tests, limit, &log)
+            time_limit::run(&mut task.command, &task.tests, (limit, &is_starved), &log)
         });
         let verdict = if ended.is_ok() { "ok     " } else { "FAILED " };
         let (name, processor_s) = (
