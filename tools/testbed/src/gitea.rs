@@ -278,8 +278,6 @@ JWT_SIGNING_PRIVATE_KEY_FILE = {home}/signing.pem
 ENABLE_OPENID_SIGNIN = false
 [indexer]
 ISSUE_INDEXER_TYPE = db
-[queue]
-TYPE = channel
 [webhook]
 ALLOWED_HOST_LIST = loopback
 [cron.update_checker]
