@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -32,7 +31,7 @@ const CROWDED: [&str; 7] = [
 const ALONE: &str = "node/scenarios::lost_cluster::regions";
 /// The time limit of a test that waits for servers.
 const WAITING_LIMIT: Duration = Duration::from_secs(20 * 60);
-/// The time limit of a test that computes. It starts when the waiting tests have ended, because they take the processors first.
+/// The time limit of a test that computes. It gets a processor only while no other test wants one.
 const COMPUTING_LIMIT: Duration = Duration::from_secs(60 * 60);
 /// Gives property tests the same cases in each run. Set it to try others.
 const SEED: &str = "PROPTEST_RNG_SEED";
@@ -131,11 +130,9 @@ impl Runner {
             .partition(|task| CROWDED.iter().any(|name| task.name.starts_with(name)));
         let [crowded, waiting, computing] =
             [crowded, waiting, computing].map(|tasks| Mutex::new(tasks.into_iter()));
-        let has_waiting = AtomicBool::new(true);
-        let one = |task| self.one(task, &has_waiting);
         let drain = |queue: &Mutex<std::vec::IntoIter<Task>>| {
             let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-            std::iter::from_fn(next).for_each(one);
+            std::iter::from_fn(next).for_each(|task| self.one(task));
         };
         std::thread::scope(|scope| {
             for _ in 0..cores {
@@ -148,12 +145,11 @@ impl Runner {
                 drain(&crowded);
                 drain(&waiting);
             });
-            alone.into_iter().for_each(one);
-            has_waiting.store(false, Ordering::Relaxed);
+            alone.into_iter().for_each(|task| self.one(task));
         });
     }
 
-    fn one(&self, mut task: Task, has_waiting: &AtomicBool) {
+    fn one(&self, mut task: Task) {
         let limit = self.time_limit.unwrap_or(match task.load {
             Load::Computes => COMPUTING_LIMIT,
             Load::Waits => WAITING_LIMIT,
@@ -161,11 +157,10 @@ impl Runner {
         if task.load == Load::Computes {
             task.command = run::at_low_priority(&task.command);
         }
-        let is_starved = || task.load == Load::Computes && has_waiting.load(Ordering::Relaxed);
         let (process, thread) = (std::process::id(), std::thread::current().id());
         let log = std::env::temp_dir().join(format!("regraft-output-{process}-{thread:?}"));
         let ((output, ended), cost) = costs::measured(&task.name, || {
-            time_limit::run(&mut task.command, &task.tests, (limit, &is_starved), &log)
+            time_limit::run(&mut task.command, &task.tests, limit, &log)
         });
         let verdict = if ended.is_ok() { "ok     " } else { "FAILED " };
         let (name, processor_s) = (

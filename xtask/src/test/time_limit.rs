@@ -1,7 +1,7 @@
 //! Ends a test that hangs, and names it.
 //!
 //! A test program runs many tests at once, and prints a line when one ends. The limit starts again with each such line, so it
-//! bounds every single test, and not their sum. It does not run while other jobs starve the program of processors.
+//! bounds every single test, and not their sum.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -19,14 +19,11 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// The test harness prints this after the name of a slow test.
 const STILL_RUNNING: &str = " has been running for over ";
 
-/// The time that one test may take, and whether the program is starved now.
-type Limit<'a> = (Duration, &'a dyn Fn() -> bool);
-
 /// Runs a program with its output in `log`. Gives that output, and how it ended. `tests` is empty for a driver.
 pub(super) fn run(
     command: &mut Command,
     tests: &[String],
-    limit: Limit<'_>,
+    limit: Duration,
     log: &Path,
 ) -> (String, Result<()>) {
     let ended = watch(command, tests, limit, log);
@@ -36,8 +33,7 @@ pub(super) fn run(
     (output, ended)
 }
 
-fn watch(command: &mut Command, tests: &[String], limit: Limit<'_>, log: &Path) -> Result<()> {
-    let (limit, is_starved) = limit;
+fn watch(command: &mut Command, tests: &[String], limit: Duration, log: &Path) -> Result<()> {
     let file = File::create(log).with_context(|| format!("create {}", log.display()))?;
     let program = command.get_program().to_string_lossy().into_owned();
     let started = command
@@ -55,9 +51,7 @@ fn watch(command: &mut Command, tests: &[String], limit: Limit<'_>, log: &Path) 
                 since_progress = Stopwatch::start();
             }
         }
-        if is_starved() {
-            since_progress = Stopwatch::start();
-        } else if since_progress.elapsed() > limit {
+        if since_progress.elapsed() > limit {
             child.kill()?;
             run::wait(child)?;
             let hanging = hanging_tests(tests, &read(log));
@@ -123,20 +117,12 @@ mod tests {
         let (output, ended) = run(
             Command::new("sh").args(["-c", script]),
             &tests,
-            (Duration::from_secs(2), &|| false),
+            Duration::from_secs(2),
             &log,
         );
         assert!(output.starts_with("test a ... ok"), "{output}");
         let error = ended.unwrap_err().to_string();
         assert!(error.starts_with("c did not end within 2s"), "{error}");
-    }
-
-    #[test]
-    fn a_starved_program_may_exceed_its_limit() {
-        let log = std::env::temp_dir().join(format!("regraft-starved-{}", std::process::id()));
-        let limit = (Duration::ZERO, &(|| true) as &dyn Fn() -> bool);
-        let (_, ended) = run(Command::new("sleep").arg("0.2"), &[], limit, &log);
-        ended.unwrap();
     }
 
     #[test]

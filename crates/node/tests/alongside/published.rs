@@ -117,19 +117,17 @@ pub(crate) fn published(team: &Team<'_>, values: &Value) -> Value {
 /// The schedule's second replica arrives by a commit to this file alone.
 #[track_caller]
 pub(crate) fn expect_scaled(team: &Team<'_>, file: &str) -> Value {
-    let path = format!("/apis/apps/v1/namespaces/{0}/deployments/{0}", team.name);
-    let deployment = || team.world.site.plane.api().get(&path);
-    // The hooks of other plays can hold all workers of helm-controller for minutes.
-    team.wait("the deployer has installed it", || {
-        deployment().map_err(|error| error.to_string())
-    });
     let incident = team.expect_proved(&Value::Null);
     let changed = team
         .repository
         .bare
         .git(["show", "--format=", "--name-only", "main"]);
     assert_eq!(changed.unwrap().trim(), file);
-    assert_eq!(deployment().unwrap()["spec"]["replicas"], 2);
+    let path = format!("/apis/apps/v1/namespaces/{0}/deployments/{0}", team.name);
+    assert_eq!(
+        team.world.site.plane.api().get(&path).unwrap()["spec"]["replicas"],
+        2
+    );
     team.expect_head_verified();
     incident
 }
